@@ -8,8 +8,10 @@ namespace Ccr.Resources.Databases;
 /// strings, so they are remembered in a local file where one can be written. Without that file, a replica can recover
 /// a slot with such a database once it has registered the database itself.
 /// </summary>
-/// <param name="file">That file; null: there is none.</param>
-/// <param name="tenants">Those that a callback finds. They need no file, and count only while they are in use.</param>
+/// <param name="file">The path of the local file, or null if there is no such file.</param>
+/// <param name="tenants">
+/// The databases that a tenant callback finds. They need no file, and are listed only while they are in use.
+/// </param>
 internal sealed class AddedDatabases(string? file, TenantDirectory? tenants = null)
 {
     private readonly ConcurrentDictionary<string, DatabaseDefinition> _all = new(StringComparer.Ordinal);
@@ -33,7 +35,10 @@ internal sealed class AddedDatabases(string? file, TenantDirectory? tenants = nu
 
     public void Remove(string name) => _all.TryRemove(name, out _);
 
-    /// <summary>Asks the callbacks for these databases, and then what an earlier run has registered. Blocks.</summary>
+    /// <summary>
+    /// Finds these databases with the tenant callbacks, and then in the file that an earlier run wrote. The call
+    /// blocks.
+    /// </summary>
     public void Recall(string[] names)
     {
         if (tenants is not null)

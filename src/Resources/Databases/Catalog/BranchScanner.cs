@@ -4,9 +4,9 @@ using Ccr.Resources.Xa;
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// Lists the prepared branches of one database, and tracks their ages. Callers share a scan only while it waits for
-/// its connection. So each gets a scan that has begun after its request, on which the deletion of decisions and the
-/// outbox rely. A scan that hangs delays no later one.
+/// Lists the prepared branches of one database, and tracks their ages. Callers share a scan only while the scan waits
+/// for its connection. So each caller gets a scan that began after its request. The deletion of decisions and the
+/// outbox rely on that. A scan that hangs delays no later scan.
 /// </summary>
 internal sealed class BranchScanner(ConnectionPool pool, XaDialect dialect, TimeProvider time)
 {
@@ -21,7 +21,7 @@ internal sealed class BranchScanner(ConnectionPool pool, XaDialect dialect, Time
         {
             await ((Task)shared.Task.WaitAsync(cancel)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancel.ThrowIfCancellationRequested();
-            if (!shared.Task.IsCanceled) // otherwise its first caller has given up
+            if (!shared.Task.IsCanceled) // a canceled scan means that the caller who started it has given up
             {
                 return await shared.Task.ConfigureAwait(false);
             }
@@ -41,7 +41,9 @@ internal sealed class BranchScanner(ConnectionPool pool, XaDialect dialect, Time
     }
 }
 
-/// <summary>Remembers when each branch was first shown, because MySQL and MariaDB do not tell its age.</summary>
+/// <summary>
+/// Remembers when a scan first listed each branch, because MySQL and MariaDB do not report a branch's age.
+/// </summary>
 internal sealed class BranchAges
 {
     private volatile Dictionary<string, long> _firstSeenMs = [];

@@ -22,15 +22,15 @@ internal sealed class DatabaseCatalog(DatabasesOptions options) : IAsyncDisposab
 
     public DatabaseDrivers Drivers { get; } = new(options);
 
-    /// <summary>Names the sessions. Its first user sets it.</summary>
+    /// <summary>The node name that goes into <see cref="SessionName"/>. The catalog's first user sets it.</summary>
     public NodeName? Node { get; set; }
 
     public string SessionName => field ??= DatabaseDrivers.SessionNameOf(Node?.Value ?? "recovery", options.SessionTag);
 
-    /// <summary>Gets the result of every scan.</summary>
+    /// <summary>Called with the result of every scan.</summary>
     public Action<SqlDatabase, IReadOnlyList<PreparedBranch>>? Scanned { get; set; }
 
-    /// <summary>Those of the program's setup, those that it has added, and the tenants in use.</summary>
+    /// <summary>The configured databases, the databases added at run time, and the tenant databases in use.</summary>
     public IEnumerable<DatabaseDefinition> Definitions => Configured.Concat(options.Added.All);
 
     public DatabaseDefinition[] Configured => field ??= options.Definitions;
@@ -41,7 +41,7 @@ internal sealed class DatabaseCatalog(DatabasesOptions options) : IAsyncDisposab
         static (own, catalog) => new(catalog, own),
         this);
 
-    /// <summary>The program's transactions use this database under its name.</summary>
+    /// <summary>Records that the program's transactions use this database under its name.</summary>
     public void Use(SqlDatabase database)
     {
         if (_used.GetValueOrDefault(database.Name) != database)
@@ -54,8 +54,8 @@ internal sealed class DatabaseCatalog(DatabasesOptions options) : IAsyncDisposab
     public ServerLook? ReplicatedOf(string name) => _used.GetValueOrDefault(name)?.Failovers.Replicated;
 
     /// <summary>
-    /// Asks all in parallel, and returns the errors of those that fail. One that has just timed out gets only a moment,
-    /// so that it delays no takeover.
+    /// Queries all databases in parallel, and returns the errors of those that fail. A database that has just timed out
+    /// gets a short timeout, so that it delays no takeover.
     /// </summary>
     public async Task<string[]> AskAllAsync(Func<SqlDatabase, CancellationToken, Task> ask, CancellationToken cancel)
     {
@@ -82,7 +82,7 @@ internal sealed class DatabaseCatalog(DatabasesOptions options) : IAsyncDisposab
         return [.. errors.OfType<string>()];
     }
 
-    /// <summary>Frees what it keeps for these tenants. That is created again when it is needed.</summary>
+    /// <summary>Frees the cached objects and drivers of the unused tenants. They are created again on demand.</summary>
     public Task ForgetTenantsAsync(Func<DatabaseDefinition, bool> isUnused)
     {
         bool IsForgotten(DatabaseDefinition one) => options.IsTenant(one.Name) && isUnused(one);

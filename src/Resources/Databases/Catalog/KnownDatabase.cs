@@ -3,9 +3,9 @@ using Ccr.Resources.Xa;
 namespace Ccr.Resources.Databases;
 
 /// <summary>A database under the name by which a log, or the program, knows it.</summary>
-/// <param name="Name">That name.</param>
-/// <param name="Database">Null if it cannot be used. <see cref="WhyNot"/> says why.</param>
-/// <param name="Identity">What it said when it was last reached, or null.</param>
+/// <param name="Name">The name that the log or the program uses.</param>
+/// <param name="Database">The database, or null if it cannot be used. <see cref="WhyNot"/> then has the reason.</param>
+/// <param name="Identity">The identity that the database reported when it was last reached, or null.</param>
 internal sealed record KnownDatabase(string Name, IDatabase? Database, string? Identity = null)
 {
     public KnownDatabase(SqlDatabase database)
@@ -15,14 +15,17 @@ internal sealed record KnownDatabase(string Name, IDatabase? Database, string? I
 
     public string WhyNot { get; init; } = "";
 
-    /// <summary>What branch names call it as a decider, by its <see cref="Identity"/>; or null.</summary>
+    /// <summary>
+    /// The number by which branch names refer to this database as their decider. Null if the <see cref="Identity"/> is
+    /// unknown.
+    /// </summary>
     public ulong? Number =>
         ServerFacts.WithoutPort(Identity) is { } identity ? ServerFacts.DeciderNumber(Name, identity) : null;
 
-    /// <summary>False only if it is known to be another database.</summary>
+    /// <summary>False only if <paramref name="place"/> is known to name another deciding database.</summary>
     public bool MayDecide(DecisionPlace place) => Number is not { } number || place.MayBe(number);
 
-    /// <summary>True if it was dropped for certain. Nothing is prepared there then.</summary>
+    /// <summary>True if the database was certainly dropped. A dropped database has no prepared branch.</summary>
     public async Task<bool> IsDroppedAsync(CancellationToken cancel) => Identity is not null && Database is not null
         && await Database.IsDroppedAsync(Identity, cancel).ConfigureAwait(false);
 }

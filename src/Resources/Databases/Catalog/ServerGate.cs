@@ -16,7 +16,7 @@ internal sealed class ServerGate(TimeProvider time)
     private readonly SemaphoreSlim _free = new(ConnectionsMax);
 
     /// <summary>The caller disposes of the result when it no longer uses its connection.</summary>
-    /// <exception cref="TimeoutException">The server has kept all other connections waiting.</exception>
+    /// <exception cref="TimeoutException">All connections to the server stayed in use until the timeout.</exception>
     public async Task<SemaphoreLease> EnterAsync(CancellationToken cancel)
     {
         using Deadline late = new(DatabaseLimits.Patience, time, cancel);

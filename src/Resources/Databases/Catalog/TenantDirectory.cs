@@ -7,19 +7,24 @@ using Microsoft.Extensions.Logging;
 namespace Ccr.Resources.Databases;
 
 /// <summary>One of the program's callbacks that find a tenant's database.</summary>
-/// <param name="Kind">The kind of the databases that it finds.</param>
+/// <param name="Kind">The kind of the databases that the callback finds.</param>
 /// <param name="FindAsync">Returns the connection string for a name, or null.</param>
-/// <param name="RecoverySource">Null where the connection string is all that recovery needs.</param>
+/// <param name="RecoverySource">
+/// Creates recovery's data source. Null if recovery needs only the connection string.
+/// </param>
 internal sealed record TenantFinder(
     string Kind, Func<string, CancellationToken, Task<string?>> FindAsync, SourceMaker? RecoverySource);
 
-/// <summary>What a callback has answered, and when.</summary>
+/// <summary>A tenant's database as a callback returned it, with the time of that call.</summary>
 internal sealed record Tenant(DatabaseDefinition Definition, TenantFinder Finder, long FoundAtMs);
 
 /// <summary>The tenants' databases that the program's callbacks have found, for all its managers (ADR 0032).</summary>
 internal sealed class TenantDirectory(IReadOnlyList<TenantFinder> finders, TimeProvider time, ILogger logger)
 {
-    /// <summary>Long enough for a takeover, and for the scans that look for a fenced owner's late branch.</summary>
+    /// <summary>
+    /// How long a tenant stays in <see cref="InUse"/> without a manager. It covers a takeover, and the scans that look
+    /// for a fenced owner's late branch.
+    /// </summary>
     private const int WatchedMs = 60_000;
     private const int CallsAtOnce = 8;
 
@@ -28,16 +33,18 @@ internal sealed class TenantDirectory(IReadOnlyList<TenantFinder> finders, TimeP
     private readonly ConcurrentDictionary<DatabaseRegistry, bool> _registries = [];
     private readonly ConcurrentDictionary<string, ServerGate> _gates = new(StringComparer.Ordinal);
 
-    /// <summary>How long an answer is used, and how long an unused database stays registered.</summary>
+    /// <summary>How long a callback's result is cached, and how long an unused database stays registered.</summary>
     public int KeptMs { get; set; } = 30_000;
 
-    /// <summary>When a transaction of this process last used a database; 0: never.</summary>
+    /// <summary>Returns when a transaction of this process last used a database, or 0 if none has.</summary>
     public Func<string, long> UsedAtMs { get; set; } = static _ => 0;
 
     /// <summary>True while a replica that was taken over may still have open transactions.</summary>
     public Func<bool> IsEndingSessions { get; set; } = static () => false;
 
-    /// <summary>Those that a manager of this process serves, has just served, or is about to.</summary>
+    /// <summary>
+    /// The tenant databases that a manager of this process serves, has just served, or is about to serve.
+    /// </summary>
     public IEnumerable<DatabaseDefinition> InUse
     {
         get
@@ -57,16 +64,18 @@ internal sealed class TenantDirectory(IReadOnlyList<TenantFinder> finders, TimeP
 
     public SourceMaker? SourceOf(string name) => _found.GetValueOrDefault(name)?.Finder.RecoverySource;
 
-    /// <summary>All tenants on one server share it.</summary>
+    /// <summary>Returns the connection limit that all tenants on one server share.</summary>
     public ServerGate GateOf(string server) => _gates.GetOrAdd(server, static (_, time) => new ServerGate(time), time);
 
-    /// <summary>A recent answer, or null.</summary>
+    /// <summary>Returns the cached result of a callback if it is recent, and otherwise null.</summary>
     public Tenant? Recent(string name) =>
         _found.GetValueOrDefault(name) is { } known && time.NowMs() - known.FoundAtMs < KeptMs
             ? known
             : null;
 
-    /// <summary>Null when no callback knows the name. It throws what a callback throws.</summary>
+    /// <summary>
+    /// Finds a tenant, or returns null if no callback knows the name. A callback's exception propagates.
+    /// </summary>
     public async Task<Tenant?> FindAsync(string name, CancellationToken cancel)
     {
         if (Recent(name) is { } recent)
@@ -120,10 +129,13 @@ internal sealed class TenantDirectory(IReadOnlyList<TenantFinder> finders, TimeP
         }
     }
 
-    /// <summary>A manager has started with this list.</summary>
+    /// <summary>Counts the tenants of a registry as in use, because a manager has started with that registry.</summary>
     public void Hold(DatabaseRegistry registry) => _registries[registry] = true;
 
-    /// <summary>If that manager was fenced, this process may still prepare a branch in its databases.</summary>
+    /// <summary>
+    /// Ends <see cref="Hold"/>, but keeps the registry's tenants in use for a while. If the manager was fenced, this
+    /// process may still prepare a branch in their databases.
+    /// </summary>
     public void Release(DatabaseRegistry registry)
     {
         TenantsOf(registry).ToList().ForEach(Watch);

@@ -12,16 +12,18 @@ internal sealed class TimelineWatch(XaDialect dialect)
     private ServerLife? _known;
     private string? _warning;
 
-    /// <summary>The start time of the primary that was last reached. It is 0 if the engine does not tell.</summary>
+    /// <summary>
+    /// The start time of the primary that was last reached. It is 0 if the engine does not report it.
+    /// </summary>
     public long Started => Volatile.Read(ref _known)?.Started ?? 0;
 
-    /// <summary>False if the engine or the server does not tell its timeline.</summary>
+    /// <summary>False if the engine or the server does not report its timeline.</summary>
     public bool IsKnown => Volatile.Read(ref _known)?.Timeline > 0;
 
     /// <summary>The start time of the server to which a connection led when it was opened.</summary>
     public static long Of(DbConnection connection) => Starts.TryGetValue(connection, out object? at) ? (long)at : 0;
 
-    /// <summary>What was noticed since the last call, or null.</summary>
+    /// <summary>Returns the warning about a timeline change since the last call, or null.</summary>
     public string? TakeWarning() => Interlocked.Exchange(ref _warning, null);
 
     /// <summary>Rejects a new connection to a standby. A primary cannot become one without a restart.</summary>

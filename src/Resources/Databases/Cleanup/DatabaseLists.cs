@@ -6,16 +6,21 @@ using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
 
-/// <summary>The databases in which a standalone identity may have branches that one database decides.</summary>
-/// <param name="LogHash">The identity, as the keys of its decisions begin.</param>
-/// <param name="Places">Null if the first rows are missing: the list says nothing then.</param>
-/// <param name="IsExpired">Its identity is no longer in use.</param>
+/// <summary>
+/// The databases in which an identity for transactions without the log may have branches that one database decides.
+/// </summary>
+/// <param name="LogHash">The identity's hash, which is the prefix of the keys of its decisions.</param>
+/// <param name="Places">
+/// The databases. Null if the list's first rows are missing, because the list then proves nothing.
+/// </param>
+/// <param name="IsExpired">True if the identity is no longer in use.</param>
 internal sealed record DatabaseList(ulong LogHash, ServerOrigin[]? Places, bool IsExpired);
 
 /// <summary>
-/// Keeps such lists in the decider's decision table, with a row for each database. A key has 48 bits of a hash of the
-/// format's version, the application and the decider's origin, 48 bits of the identity, and the row's position in its
-/// list. A failover can lose the last rows of a list, so the lists of another origin are not found.
+/// Stores each <see cref="DatabaseList"/> in the decider's decision table, with a row for each database. A key has 48
+/// bits of a hash of the format's version, the application and the decider's origin, 48 bits of the identity, and the
+/// row's position in its list. A failover can lose the last rows of a list, so the lists of another origin are not
+/// found.
 /// </summary>
 internal sealed class DatabaseLists(StandaloneDecisions decider, NodeName application, ServerOrigin origin)
 {
@@ -25,13 +30,15 @@ internal sealed class DatabaseLists(StandaloneDecisions decider, NodeName applic
     private readonly ulong _prefix =
         StableHash.Of64(Encoding.UTF8.GetBytes($"databases/1/{origin.Identity}/{application}")) << 16;
 
-    /// <summary>It can be repeated, and returns when the row is durable.</summary>
+    /// <summary>Adds a database to a list, and returns when the row is durable. The call is idempotent.</summary>
     public Task AddAsync(ulong logHash, int position, ServerOrigin place, CancellationToken cancel) =>
         decider.WriteAsync(
             string.Format(CultureInfo.InvariantCulture, _sql.Insert, KeyOf(logHash, (uint)position), (long)place.Bits),
             cancel);
 
-    /// <summary>Reads the list of one identity, or those of all.</summary>
+    /// <summary>
+    /// Reads the list of one identity, or the lists of all identities if <paramref name="logHash"/> is null.
+    /// </summary>
     public async Task<DatabaseList[]> ReadAsync(ulong? logHash, CancellationToken cancel)
     {
         List<(ulong LogHash, uint Position, ServerOrigin Place, bool IsExpired)> rows = await decider.Database.UseAsync(

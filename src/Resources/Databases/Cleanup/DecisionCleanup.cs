@@ -8,12 +8,12 @@ namespace Ccr.Resources.Databases;
 /// decision is needless if it existed before a scan of every participant began, and no scan shows its branch. A scan
 /// counts only when the standbys have caught up with it, because a failover could otherwise bring the branch back.
 /// </summary>
-/// <param name="logHash">The log, as the keys of its decisions begin.</param>
-/// <param name="deciders">The databases that can prepare, and may have its decisions.</param>
-/// <param name="onePhase">The other databases that may have some.</param>
+/// <param name="logHash">The log's hash, which is the prefix of the keys of its decisions.</param>
+/// <param name="deciders">The databases that can prepare, and may hold decisions of the log.</param>
+/// <param name="onePhase">The one-phase databases that may hold decisions of the log.</param>
 /// <param name="participants">
-/// Returns all databases in which the log may have branches, or null if the caller cannot be sure of that. It is asked
-/// after the deciders were read, because a later owner of the log may use other databases. It is asked again after the
+/// Returns all databases in which the log may have branches, or null if the caller cannot be sure of that. It is called
+/// after the deciders were read, because a later owner of the log may use other databases. It is called again after the
 /// scans, because an address may have led to another server.
 /// </param>
 internal sealed class DecisionCleanup(
@@ -25,14 +25,17 @@ internal sealed class DecisionCleanup(
     private readonly List<(IDecisions Table, string Clock)> _clocks = [];
     private readonly List<(OutcomeTable Table, Guid[] Keys)> _oldKeys = [];
 
-    /// <summary>How many decisions it has deleted.</summary>
+    /// <summary>How many decisions <see cref="RunAsync"/> has deleted.</summary>
     public int Deleted { get; private set; }
 
     /// <summary>The tables of decisions that the last run has found in <c>deciders</c>.</summary>
     public IEnumerable<IDecisions> Tables => _clocks.Select(one => one.Table);
 
-    /// <summary>Returns what the scans have shown, or null if nothing was scanned or deleted. It runs once.</summary>
-    /// <exception cref="IOException">A database does not answer. The message names it.</exception>
+    /// <summary>
+    /// Runs the cleanup, and returns the branches that the scans listed. Returns null if nothing was scanned or
+    /// deleted. Call it only once.
+    /// </summary>
+    /// <exception cref="IOException">A database does not respond. The message names the database.</exception>
     public async Task<PreparedBranch[]?> RunAsync(CancellationToken cancel)
     {
         IOException? unread = await ReadDecidersAsync(cancel).ConfigureAwait(false);
@@ -50,7 +53,7 @@ internal sealed class DecisionCleanup(
         return unread is null ? shown : throw unread;
     }
 
-    /// <summary>Returns null for a database that was dropped.</summary>
+    /// <summary>Runs a query on a database. Returns null if the database was dropped.</summary>
     private static async Task<T?> AskAsync<T>(
         KnownDatabase known, Func<IDatabase, Task<T>> ask, CancellationToken cancel)
         where T : class?
@@ -66,7 +69,11 @@ internal sealed class DecisionCleanup(
         }
     }
 
-    /// <summary>A one-phase database is no participant, so its failure does not keep the others' decisions.</summary>
+    /// <summary>
+    /// Reads the deciders' clocks, and the old keys of the one-phase databases. The failure of a one-phase database is
+    /// returned instead of thrown. Such a database is no participant, so its failure must not prevent the cleanup of
+    /// the others.
+    /// </summary>
     private async Task<IOException?> ReadDecidersAsync(CancellationToken cancel)
     {
         KnownDatabase[] tables = [.. deciders.Where(one => one.Database?.Decisions is not null)];

@@ -6,8 +6,8 @@ using Ccr.Resources.Xa;
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// Runs the <see cref="DecisionCleanup"/> for standalone transactions, whichever replica has made them. An identity's
-/// participants are in its <see cref="DatabaseList"/>, which has each database before that has a branch.
+/// Runs the <see cref="DecisionCleanup"/> for the transactions that any replica ran without the log. An identity's
+/// participants are in its <see cref="DatabaseList"/>. Each database is added to that list before it gets a branch.
 /// </summary>
 internal sealed class StandaloneCleanup(SqlDatabase[] databases, NodeName application, TimeProvider time)
 {
@@ -49,7 +49,9 @@ internal sealed class StandaloneCleanup(SqlDatabase[] databases, NodeName applic
         }
     }
 
-    /// <summary>Null unless this program reaches each database of the list.</summary>
+    /// <summary>
+    /// Returns the databases of an identity's list. Returns null unless this program reaches all of them.
+    /// </summary>
     private async Task<KnownDatabase[]?> ListedAsync(DatabaseLists lists, ulong logHash, CancellationToken cancel)
     {
         if (await lists.ReadAsync(logHash, cancel).ConfigureAwait(false) is not [{ Places: { } listed }])

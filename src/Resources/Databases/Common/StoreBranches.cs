@@ -6,7 +6,9 @@ namespace Ccr.Resources.Databases;
 /// <summary>Relates prepared branches to the logs of a store.</summary>
 internal static class StoreBranches
 {
-    /// <summary>What a branch's name alone says, as PostgreSQL or MySQL prints it.</summary>
+    /// <summary>
+    /// Builds a branch from its name alone, in the form in which PostgreSQL or MySQL prints the name.
+    /// </summary>
     public static PreparedBranch Named(string name)
     {
         _ = name.Split('\'') is ["", string gtrid, ",", string bqual, _]

@@ -5,15 +5,17 @@ using Ccr.Resources.Xa;
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// Reads a table of decisions without writing a fence (ADR 0012). A row that says "committed" is true for any reader.
-/// A missing row proves nothing, because the action's log may have decided.
+/// Reads a table of decisions without writing an abort marker (ADR 0012). A row with "committed" is true for any
+/// reader. A missing row proves nothing, because the action's log may have decided.
 /// </summary>
 /// <param name="table">The table, as statements name it.</param>
-/// <param name="inCatalog">Finds it in information_schema.tables.</param>
-/// <param name="collation">Compares text by its bytes; null where the key's own collation does.</param>
+/// <param name="inCatalog">The condition that finds the table in information_schema.tables.</param>
+/// <param name="collation">
+/// A collation that compares text by its bytes. Null if the key's own collation does that.
+/// </param>
 internal sealed class DecisionRows(string table, string inCatalog, string? collation)
 {
-    /// <summary>Those of the actions that the database has committed.</summary>
+    /// <summary>Returns the actions among <paramref name="actions"/> that the database has committed.</summary>
     public async Task<IReadOnlyList<Guid>> CommittedAsync(
         DbConnection connection, IEnumerable<Guid> actions, CancellationToken cancel) =>
         await IsThereAsync(connection, cancel).ConfigureAwait(false)

@@ -2,11 +2,11 @@ using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
 
-/// <summary>What differs between the kinds of databases for standalone transactions (ADR 0031).</summary>
-/// <param name="TableIdentity">Selects what tells the decision table from a restored one.</param>
+/// <summary>The SQL for transactions without the log that differs between the kinds of databases (ADR 0031).</summary>
+/// <param name="TableIdentity">Selects a value that distinguishes the decision table from a restored copy.</param>
 /// <param name="Table">The decision table.</param>
 /// <param name="Value">The column that holds the value of a list's row.</param>
-/// <param name="Insert">Durably inserts such a row with the key {0} and the value {1}, unless it is there.</param>
+/// <param name="Insert">Durably inserts a list's row with the key {0} and the value {1}, unless the row exists.</param>
 /// <param name="IsExpired">True for a row that is older than every decision that its list may be needed for.</param>
 internal sealed record StandaloneSql(
     string TableIdentity, string Table, string Value, string Insert, string IsExpired)
@@ -37,7 +37,7 @@ internal sealed record StandaloneSql(
     /// <summary>The query of a <see cref="TableNumberProof"/>, or null.</summary>
     public string? TableNumber { get; private init; }
 
-    /// <summary>Precedes a write, where the session's defaults could keep it from running.</summary>
+    /// <summary>The SQL before a write, if the session's defaults could prevent the write.</summary>
     public string Begin { get; private init; } = "";
 
     public string Commit { get; private init; } = "";

@@ -9,7 +9,7 @@ internal static class FailoverRule
 {
     public const string CleanShutdown = "The standby had replayed the clean shutdown of the old primary";
 
-    /// <summary>The proofs that need no question to the new server. Null if there is none.</summary>
+    /// <summary>Returns a proof that needs no query of the new server, or null if there is none.</summary>
     public static string? ProofOf(bool wasSynchronous, bool isDeclared) =>
         wasSynchronous ? "The standby was synchronous"
         : isDeclared ? "The setting FailoversLoseNothingIn or FailoversLoseNothing covers it"

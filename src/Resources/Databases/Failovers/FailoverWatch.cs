@@ -7,15 +7,19 @@ namespace Ccr.Resources.Databases;
 
 /// <summary>
 /// Applies the <see cref="FailoverRule"/> to the server of any PostgreSQL database. A position in the WAL takes the
-/// place of the store's heartbeat: a promoted server that has replayed it was receiving from the old one at that look.
+/// place of the store's heartbeat. A promoted server that has replayed that position was receiving from the old primary
+/// when the position was read.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphore has no wait handle.")]
 internal sealed class FailoverWatch(XaDialect dialect, TimeProvider time)
 {
-    /// <summary>The least time between two looks, with and without a standby.</summary>
+    /// <summary>The minimum time between two readings of the server, with and without a standby.</summary>
     private const int ReplicatedGapMs = 1_000, SingleGapMs = 20_000;
 
-    /// <summary>The WAL of the last look may not have reached the standby. So a look just before it counts.</summary>
+    /// <summary>
+    /// The WAL position of the last reading may not have reached the standby. So the previous reading counts too, if it
+    /// is at most this much older.
+    /// </summary>
     private const int RecentMs = 5_000;
 
     private readonly SemaphoreSlim _one = new(1);
@@ -26,12 +30,14 @@ internal sealed class FailoverWatch(XaDialect dialect, TimeProvider time)
     private long _dueMs, _started;
     private int _isAdvised;
 
-    /// <summary>The last look, if the server has had a standby. A primary that was just promoted has none.</summary>
+    /// <summary>
+    /// The last reading, if the server has ever had a standby. A primary that was just promoted has no standby yet.
+    /// </summary>
     public ServerLook? Replicated => _hadStandby && _marks is [var last, ..] ? last.Look : null;
 
     public bool IsDue => time.NowMs() >= Volatile.Read(ref _dueMs);
 
-    /// <summary>The start of the server at the last attempt, or 0.</summary>
+    /// <summary>The server's start time at the last attempt, or 0.</summary>
     public long Started => Volatile.Read(ref _started);
 
     /// <summary>Follows a timeline through the failovers that have lost nothing.</summary>
@@ -40,7 +46,9 @@ internal sealed class FailoverWatch(XaDialect dialect, TimeProvider time)
     /// <summary>True only for the first caller, because all managers of the process share this watch.</summary>
     public bool TakeAdvice() => Interlocked.Exchange(ref _isAdvised, 1) == 0;
 
-    /// <summary>Call it before each attempt, so that a server that fails is not asked more often.</summary>
+    /// <summary>
+    /// Schedules the next reading. Call it before each attempt, so that a failing server is not queried more often.
+    /// </summary>
     public void Postpone(long started)
     {
         Volatile.Write(ref _started, started);
@@ -65,7 +73,7 @@ internal sealed class FailoverWatch(XaDialect dialect, TimeProvider time)
         else if (_marks is [{ Look: var last }, ..]
             && (last.System != now.System || last.Life.Timeline > now.Life.Timeline))
         {
-            _lossless = []; // the numbers of its timelines are used again
+            _lossless = []; // the timeline numbers will be reused
         }
 
         ServerState server = new(now.Started, now.IsSynchronous, false) { HasStandby = now.Standbys > 0 };
@@ -81,7 +89,7 @@ internal sealed class FailoverWatch(XaDialect dialect, TimeProvider time)
             connection, Sql.ScalarAsync(connection, query, cancel)).ConfigureAwait(false) as string ?? "";
     }
 
-    /// <summary>A server that rejects a query has no such proof.</summary>
+    /// <summary>Returns null if the server rejects the query. Such a server cannot give that proof.</summary>
     private static async Task<T?> UnlessRejectedAsync<T>(DbConnection connection, Task<T?> query)
         where T : class
     {
@@ -128,6 +136,9 @@ internal sealed class FailoverWatch(XaDialect dialect, TimeProvider time)
         Postpone(now.Life.Started);
     }
 
-    /// <summary>The reservation is from before the look, so a server that has the position has replayed it.</summary>
+    /// <summary>
+    /// One reading of the server. The reservation is older than the reading, so a server that has replayed the
+    /// reading's position has replayed the reservation.
+    /// </summary>
     private sealed record Mark(ServerLook Look, OidReservation? Reserved, long AtMs);
 }

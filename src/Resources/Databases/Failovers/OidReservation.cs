@@ -24,7 +24,7 @@ internal sealed record OidReservation(string Started, long Assigned, long End)
 
     private const int CheckedMajor = 18;
 
-    /// <summary>Takes the result of <see cref="Query"/>. Null if the server has rejected it.</summary>
+    /// <summary>Parses the result of <see cref="Query"/>. Returns null if the server has rejected the query.</summary>
     public static OidReservation? Parse(string result, long timeline)
     {
         if (result.Split('/') is not [string started, .. { Length: 5 } words])
@@ -43,7 +43,10 @@ internal sealed record OidReservation(string Started, long Assigned, long End)
         return new OidReservation(started, assigned, end);
     }
 
-    /// <summary>True if a result of <see cref="Query"/> is from that later start, and has an ID of the block.</summary>
+    /// <summary>
+    /// True if a result of <see cref="Query"/> comes from the later server start <paramref name="started"/>, and has an
+    /// ID of this block.
+    /// </summary>
     public bool IsContinuedBy(string result, string started, long timeline) =>
         Parse(result, timeline) is { } now && now.Started == started && started != Started && Contains(now.Assigned);
 

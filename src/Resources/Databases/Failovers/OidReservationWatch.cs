@@ -1,21 +1,28 @@
 namespace Ccr.Resources.Databases;
 
-/// <summary>Keeps an <see cref="OidReservation"/> current. It asks more often while the server uses many IDs.</summary>
+/// <summary>
+/// Keeps an <see cref="OidReservation"/> current. It queries more often while the server uses many IDs.
+/// </summary>
 internal sealed class OidReservationWatch
 {
     private const int BeatsMin = 2, BeatsMax = 256;
 
-    /// <summary>So the known block is the current one nearly all the time.</summary>
+    /// <summary>
+    /// The interval shrinks if the server uses more IDs than this. So the known block is nearly always the current one.
+    /// </summary>
     private const int OidsPerInterval = OidReservation.BlockSize / 128;
 
     private OidReservation? _known;
     private string _started = "";
     private int _interval, _beatsLeft;
 
-    /// <summary>The last one that was read since this server has started.</summary>
+    /// <summary>Returns the last reservation that was read since this server started, or null.</summary>
     public OidReservation? Of(ServerState server) => _known?.Started == server.Started ? _known : null;
 
-    /// <summary>Follows each heartbeat or look. It is due only with an asynchronous or a quorum standby.</summary>
+    /// <summary>
+    /// Call it after each heartbeat or reading. A query is due only if the server has an asynchronous or a quorum
+    /// standby.
+    /// </summary>
     public bool IsDue(ServerState server, long timeline)
     {
         if (server.Started != _started)

@@ -24,7 +24,10 @@ internal sealed class DatabaseHealth(DatabaseSet databases, WorkerParts parts, b
             ProblemKinds.DatabaseUnreachable, HealthLevel.Critical, name, cause, findings.Ccrctl("orphans")));
     }
 
-    /// <summary>Records a database that was read. The key of an old branch says whether its manager runs.</summary>
+    /// <summary>
+    /// Records a database that was read. The key in <paramref name="old"/> is true for an old branch whose manager
+    /// runs.
+    /// </summary>
     public static void AddPrepared(
         HealthFindings findings, string name, long[] ownAgesMs, ILookup<bool, (string, long, string)> old)
     {
@@ -36,7 +39,10 @@ internal sealed class DatabaseHealth(DatabaseSet databases, WorkerParts parts, b
         findings.AddBranches(ProblemKinds.OrphanedBranches, name, [.. old[false]]);
     }
 
-    /// <summary>A dead process has left nothing in a database that it never used.</summary>
+    /// <summary>
+    /// Checks the registered databases. An adopted log's unused databases are skipped, because the dead process has
+    /// left nothing there.
+    /// </summary>
     public Task CheckAsync(HealthFindings findings, CancellationToken cancel) => Task.WhenAll(parts.Registry.All
         .Where(one => !isAdopted || !parts.Registry.IsUnused(one.Name))
         .Where(one => one.Connection.Length > 0 || databases.Slot is not { IsFirstLook: true })

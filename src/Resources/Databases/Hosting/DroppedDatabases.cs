@@ -17,8 +17,8 @@ internal sealed class DroppedDatabases(DatabaseSet databases, WorkerParts parts)
         async (one, _) => await TryForgetAsync(one, cancel).ConfigureAwait(false));
 
     /// <summary>
-    /// Its server must say that it is dropped, and no branch in another database may need its decisions. PostgreSQL
-    /// drops no database that has a prepared branch.
+    /// Forgets a database if its server confirms that it was dropped, and no branch in another database needs its
+    /// decisions. PostgreSQL drops no database that has a prepared branch.
     /// </summary>
     public async Task<bool> TryForgetAsync(DatabaseServer server, CancellationToken cancel)
     {
@@ -46,11 +46,14 @@ internal sealed class DroppedDatabases(DatabaseSet databases, WorkerParts parts)
         }
         catch (Exception e) when (e is CcrRefusedException or OperationCanceledException || XaDialect.IsOfDriver(e))
         {
-            return false; // it stays, and is reported as unreachable
+            return false; // the database stays registered, and is reported as unreachable
         }
     }
 
-    /// <summary>The database may be created again. Then its next branch registers it, after this has ended.</summary>
+    /// <summary>
+    /// Removes the registration. If the database is created again, its next branch registers it after this call has
+    /// ended.
+    /// </summary>
     private async Task<bool> ForgetAsync(DatabaseServer server, CancellationToken cancel)
     {
         string name = _forgetting = server.Definition.Name;
@@ -73,7 +76,7 @@ internal sealed class DroppedDatabases(DatabaseSet databases, WorkerParts parts)
         return true;
     }
 
-    /// <summary>The database that was registered is dropped, and no other one has its name.</summary>
+    /// <summary>True if the registered database was dropped, and no other database has its name.</summary>
     private async Task<bool> IsMissingAsync(DatabaseServer server, CancellationToken cancel)
     {
         try

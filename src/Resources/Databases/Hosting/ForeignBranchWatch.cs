@@ -6,12 +6,18 @@ namespace Ccr.Resources.Databases;
 /// <summary>Reports another program's prepared transactions in one database, if sessions wait for them.</summary>
 internal sealed class ForeignBranchWatch
 {
-    /// <summary>Sessions give up and come again. The problem must not end between them.</summary>
+    /// <summary>
+    /// How long a branch counts as blocking. Waiting sessions time out and retry, and the reported problem must not end
+    /// between their attempts.
+    /// </summary>
     private const int RememberedMs = 60_000;
 
     private Dictionary<string, long> _blockedAtMs = [];
 
-    /// <summary>MySQL and MariaDB tell neither the age of a branch nor who waits for it.</summary>
+    /// <summary>
+    /// True for an old prepared transaction of another program. MySQL and MariaDB report neither the age of a branch
+    /// nor who waits for it.
+    /// </summary>
     public static bool IsOld(PreparedBranch branch) =>
         branch is { IsHere: true, IsForeign: true, Age.TotalMilliseconds: >= HealthLimits.PreparedMs };
 

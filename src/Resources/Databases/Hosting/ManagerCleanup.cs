@@ -57,7 +57,7 @@ internal sealed class ManagerCleanup(DatabaseSet databases, WorkerParts parts)
         }
 
         await databases.Guard.ConfirmOwnerAsync(cancel).ConfigureAwait(false);
-        return [.. Participants.Where(one => one.Database is not null)]; // the others are known by a second name
+        return [.. Participants.Where(one => one.Database is not null)]; // the rest are duplicate names
     }
 
     private async Task RunOnceAsync(CancellationToken stop)
@@ -75,7 +75,8 @@ internal sealed class ManagerCleanup(DatabaseSet databases, WorkerParts parts)
                 _dueMs = parts.NowMs + DatabaseLimits.SweepMs;
                 await databases.Dropped.ForgetAllAsync(stop).ConfigureAwait(false);
 
-                // An idle log sends no statement meanwhile, and no decision is kept more than twice as long.
+                // After an empty sweep, the next ones are skipped, so that an idle log sends no statement. No decision
+                // is kept for more than twice its retention time.
                 if (parts.NowMs >= _emptyUntilMs && !await SweepAsync(stop).ConfigureAwait(false))
                 {
                     _emptyUntilMs = parts.NowMs + (long)DecisionTable.Kept.TotalMilliseconds;
@@ -92,7 +93,9 @@ internal sealed class ManagerCleanup(DatabaseSet databases, WorkerParts parts)
         _job.Interval = TimeSpan.FromMilliseconds(Math.Max(1, _dueMs - parts.NowMs));
     }
 
-    /// <summary>It is skipped only if all databases say that they have no table of decisions.</summary>
+    /// <summary>
+    /// Requests a scan of all databases, unless all of them report that they have no table of decisions.
+    /// </summary>
     private async Task ScanAllAsync(CancellationToken stop)
     {
         Task<string?[]> clocks = Task.WhenAll(

@@ -1,13 +1,13 @@
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// Waits for recovery, for a manager that lives only as long as its program: it has to be done before the program
-/// works, and before it ends. A database that is down is not waited for.
+/// Waits for recovery, for a manager that lives only as long as its program. Recovery has to finish before the program
+/// starts its work, and before the program ends. A database that is down is not waited for.
 /// </summary>
 internal sealed class RecoveryWait(
     DatabaseSet databases, DatabaseRegistry registry, TimeProvider time, bool untilSettled)
 {
-    /// <summary>A sentence for each database at which something may be left.</summary>
+    /// <summary>Returns a message for each database in which prepared branches may be left.</summary>
     public async Task<IReadOnlyList<string>> FinishAsync(Func<bool> isOver, CancellationToken enough)
     {
         string?[] left = await Task.WhenAll(
@@ -20,7 +20,8 @@ internal sealed class RecoveryWait(
         string left = $"{name} does not answer.";
         Task<string?>? scan = null;
         DatabaseServer? scanned = null;
-        // Found anew each time: the configuration may replace it, or take it out, and its worker answers no more.
+        // The server is looked up in each round. The configuration may replace or remove it, and its worker then no
+        // longer responds.
         while (!isOver() && databases.Find(name) is { } server)
         {
             if (enough.IsCancellationRequested)
@@ -61,7 +62,7 @@ internal sealed class RecoveryWait(
                     return left;
                 }
 
-                scanned = isClean ? server : null; // another scan would put the second look off
+                scanned = isClean ? server : null; // another scan would postpone the worker's follow-up scan
                 await pause.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }

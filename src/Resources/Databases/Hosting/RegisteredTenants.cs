@@ -8,9 +8,9 @@ using Ccr.Resources.Xa;
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// Keeps only the tenants that are in use in the list of a process's own manager (ADR 0032). A branch gets its place in
-/// the pool, and then checks its registration. This class revokes the registration, and then checks the pool. So either
-/// the database stays, or the branch registers it again.
+/// Keeps only the tenants that are in use in the list of a process's own manager (ADR 0032). A branch takes its
+/// connection from the pool, and then checks its registration. This class revokes the registration, and then checks the
+/// pool. So either the database stays, or the branch registers it again.
 /// </summary>
 internal sealed class RegisteredTenants(
     TenantDirectory directory, DatabaseSet databases, WorkerParts parts, ILogOwner log)
@@ -26,7 +26,7 @@ internal sealed class RegisteredTenants(
     private readonly long _startedAtMs = parts.Time.NowMs();
     private volatile string[] _closed = [];
 
-    /// <summary>Forgets unused databases until it is told to stop.</summary>
+    /// <summary>Forgets unused databases until <paramref name="stop"/> is canceled.</summary>
     public Task RunAsync(CancellationToken stop)
     {
         PeriodicJob job = new("forgetting unused tenants", TimeSpan.Zero, parts.Time, parts.Logger);
@@ -39,7 +39,7 @@ internal sealed class RegisteredTenants(
                 await (isFirstRun ? Task.CompletedTask : ForgetUnusedAsync(directory.KeptMs, stop))
                     .ConfigureAwait(false);
 
-                // A directory's list has the connection strings, so no callback was asked for them at the start.
+                // A directory's list has the connection strings, so no callback was called for them at the start.
                 isListKnown = isListKnown || await directory.RecallAsync(parts.Registry.All.Select(one => one.Name)
                     .Where(name => !parts.Options.Databases.ContainsKey(name) && !directory.Has(name)))
                     .WaitAsync(stop).ConfigureAwait(false);
@@ -47,7 +47,7 @@ internal sealed class RegisteredTenants(
             stop);
     }
 
-    /// <summary>A database that cannot be shown to be finished stays.</summary>
+    /// <summary>Forgets the idle databases. A database stays unless it is proven to have no unfinished work.</summary>
     public async Task ForgetUnusedAsync(int idleMs, CancellationToken cancel)
     {
         foreach (DatabaseServer[] batch in Unused(idleMs).Chunk(BatchMax))
@@ -74,11 +74,14 @@ internal sealed class RegisteredTenants(
         }
     }
 
-    /// <summary>The caller holds <see cref="DatabaseSet.Changing"/>, and calls <see cref="Reopen"/> at last.</summary>
+    /// <summary>
+    /// Checks that a tenant's database can be registered, and makes room for it. The caller holds
+    /// <see cref="DatabaseSet.Changing"/>, and finally calls <see cref="Reopen"/>.
+    /// </summary>
     /// <param name="asked">The database that is about to be registered.</param>
-    /// <param name="unreachable">Why it did not answer, or null.</param>
+    /// <param name="unreachable">Why the database did not respond, or null.</param>
     /// <param name="cancel">Ends the wait.</param>
-    /// <exception cref="CcrRefusedException">It cannot be registered now.</exception>
+    /// <exception cref="CcrRefusedException">The database cannot be registered now.</exception>
     public async Task AdmitAsync(DatabaseDefinition asked, string? unreachable, CancellationToken cancel)
     {
         if (!directory.Has(asked.Name))
@@ -100,7 +103,8 @@ internal sealed class RegisteredTenants(
 
         if (unreachable is not null)
         {
-            // It could not be forgotten, so one server that is down would fill the list.
+            // An unreachable database cannot be forgotten, so the tenants of one server that is down would fill the
+            // list.
             throw Later($"{asked.Name} cannot be reached: {Printable.Clause(unreachable)}.");
         }
 
@@ -116,7 +120,10 @@ internal sealed class RegisteredTenants(
 
     public void Reopen() => _closed = [];
 
-    /// <summary>True for a tenant that is being registered or forgotten, or was since its Server was found.</summary>
+    /// <summary>
+    /// True for a tenant that is being registered or forgotten, or whose registration has changed since
+    /// <paramref name="found"/> was looked up.
+    /// </summary>
     public bool IsChanging(string name, DatabaseServer? found) => directory.Has(name)
         && ((found is null && databases.Changing.CurrentCount == 0) || databases.Find(name) != found
             || parts.Registry.All.All(one => one.Name != name));
@@ -128,7 +135,7 @@ internal sealed class RegisteredTenants(
 
     private static CcrRefusedException Later(string why) => new(new Refusal(RefusalCode.RetryLater, why));
 
-    /// <summary>The least recently used come first.</summary>
+    /// <summary>Returns the idle tenants' Servers, the least recently used first.</summary>
     private DatabaseServer[] Unused(int idleMs) =>
     [
         .. from server in databases.All
@@ -144,7 +151,10 @@ internal sealed class RegisteredTenants(
 
     private bool IsInherited(string name) => !_registeredAtMs.ContainsKey(name);
 
-    /// <summary>Returns those in which no branch is open, and none can begin before <see cref="Reopen"/>.</summary>
+    /// <summary>
+    /// Revokes the registrations of the Servers, and returns the Servers that have no open branch. No branch can begin
+    /// there before <see cref="Reopen"/>.
+    /// </summary>
     private DatabaseServer[] Close(DatabaseServer[] servers)
     {
         _closed = [.. _closed, .. servers.Select(one => one.Definition.Name)];

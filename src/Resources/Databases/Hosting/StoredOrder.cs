@@ -8,9 +8,11 @@ namespace Ccr.Resources.Databases;
 /// An operator's request, or its response, as a value of a slot's state. Version 1 is the byte 1, the epoch (4 bytes),
 /// the expiry in Unix seconds (8 bytes), and a message of CCR-Session.asn1. Numbers are big-endian.
 /// </summary>
-/// <param name="Epoch">Only this start of the slot may execute it.</param>
-/// <param name="Expires">It is rejected afterwards, because its sender has stopped waiting.</param>
-/// <param name="Message">Its reference is random, and the response repeats it.</param>
+/// <param name="Epoch">The only epoch of the slot that may execute the request.</param>
+/// <param name="Expires">The request is rejected after this time, because its sender has stopped waiting.</param>
+/// <param name="Message">
+/// The request or the response. A request's reference is random, and the response repeats it.
+/// </param>
 internal sealed record StoredOrder(uint Epoch, long Expires, SessionMessage Message)
 {
     public const string RequestName = "order", ResponseName = "response";
@@ -19,7 +21,7 @@ internal sealed record StoredOrder(uint Epoch, long Expires, SessionMessage Mess
 
     public long Reference => ((IReferenceMessage)Message).Reference;
 
-    /// <summary>Null for anything else, such as a later version.</summary>
+    /// <summary>Parses a stored value. Returns null for an unknown format, such as a later version.</summary>
     public static StoredOrder? Read(ReadOnlySpan<byte> value) =>
         value is [Version, ..] && value.Length > HeadBytes
         && SessionMessage.Decode(value[HeadBytes..], out _) is IReferenceMessage and SessionMessage message

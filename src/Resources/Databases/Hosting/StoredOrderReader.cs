@@ -33,7 +33,9 @@ internal sealed class StoredOrderReader(ManagerSurroundings manager, DatabaseSet
         }
     }
 
-    /// <summary>The store's calls block, and wait while it is down.</summary>
+    /// <summary>
+    /// Runs a call of the store on its own thread, because such calls block, and wait while the store is down.
+    /// </summary>
     private static Task<T> InThreadAsync<T>(Func<T> call, CancellationToken stop) => Task.Factory.StartNew(
         call, stop, TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously,
         TaskScheduler.Default).WaitAsync(stop);

@@ -20,7 +20,9 @@ internal sealed class BatchReservation(SlotTable table, StoreSql sql)
     /// <summary>The position of the next empty batch, or 0.</summary>
     public long Next => _next <= _end ? _next : 0;
 
-    /// <summary>The position of the last write if the slot's row does not show it, or 0. Any thread may ask.</summary>
+    /// <summary>
+    /// The position of the last write if the slot's row does not show it, or 0. Any thread may read it.
+    /// </summary>
     public long LastFilled => Volatile.Read(ref _lastFilled);
 
     /// <summary>How many empty batches the next write appends. They last until the log is due for compaction.</summary>
@@ -35,7 +37,7 @@ internal sealed class BatchReservation(SlotTable table, StoreSql sql)
         Volatile.Write(ref _lastFilled, write.Fills);
     }
 
-    /// <summary>The store has lost writes, so the whole log is written again.</summary>
+    /// <summary>Drops the reservation. The store has lost writes, so the whole log is written again.</summary>
     public void Forget()
     {
         (_next, _end) = (0, 0);

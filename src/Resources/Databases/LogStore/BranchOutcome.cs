@@ -31,7 +31,9 @@ internal enum OutcomeKind
     /// <summary>The store is an old copy. Recovery rolls back once an operator has accepted it.</summary>
     LostStart,
 
-    /// <summary>Nothing has committed it. Recovery rolls back, unless its owner commits first.</summary>
+    /// <summary>
+    /// Nothing has committed the transaction. Recovery rolls back, unless the slot's owner commits first.
+    /// </summary>
     NoCommit,
 }
 
@@ -43,12 +45,12 @@ internal sealed record SlotRecords(SlotRow Row, IReadOnlyList<LogContent>? Live)
 /// writes no abort marker. The application simulator compares it with the end of each branch.
 /// </summary>
 /// <param name="Kind">The outcome.</param>
-/// <param name="Record">The record that it follows from, or null.</param>
+/// <param name="Record">The log record from which the outcome follows, or null.</param>
 /// <param name="Decider">The database that has committed, or null.</param>
 internal sealed record BranchOutcome(OutcomeKind Kind, LogContent? Record = null, string? Decider = null)
 {
     /// <param name="action">The transaction. It may be null without a slot.</param>
-    /// <param name="branches">Prepared branches of it that belong to one log.</param>
+    /// <param name="branches">The transaction's prepared branches that belong to one log.</param>
     /// <param name="slot">The slot of that log, or null.</param>
     /// <param name="decided">The database of each commit decision that was found.</param>
     public static BranchOutcome Of(
@@ -72,7 +74,7 @@ internal sealed record BranchOutcome(OutcomeKind Kind, LogContent? Record = null
         };
     }
 
-    /// <summary>Null for a record that is about no transaction.</summary>
+    /// <summary>Returns the transaction of a record, or null if the record is about none.</summary>
     public static AtomicActionId? ActionOf(LogContent record) => record switch
     {
         LogReady ready => ready.Action,

@@ -16,7 +16,10 @@ internal static class DatabaseNames
     public static string Encode(IEnumerable<string> names) =>
         Convert.ToBase64String(Encoding.UTF8.GetBytes(string.Join('\0', names.Prepend(Format))));
 
-    /// <summary>The program's own names for them are included, because earlier releases store no others.</summary>
+    /// <summary>
+    /// Returns the names of a slot's databases. The program's own names are included, because earlier releases store no
+    /// others.
+    /// </summary>
     public static IEnumerable<string> Of(SlotRow slot) => slot.Resources.Keys.Union(
         slot.State.GetValueOrDefault(StateName) is { } stored && Base64.IsValid(stored)
         && Encoding.UTF8.GetString(Convert.FromBase64String(stored)).Split('\0') is [Format, .. string[] names]

@@ -12,11 +12,16 @@ internal static class DirectDatabases
 
     private const string Format = "1";
 
-    /// <summary>It has the owner's tag, because an earlier release keeps the state when it takes the slot.</summary>
+    /// <summary>
+    /// Encodes the names with the owner's tag, because an earlier release keeps the state when it takes the slot.
+    /// </summary>
     public static string Encode(string tag, IEnumerable<string> names) => Convert.ToBase64String(
         Encoding.UTF8.GetBytes(string.Join(' ', [Format, tag, .. names.Select(Uri.EscapeDataString).Order()])));
 
-    /// <summary>False for an owner of release 0.3.0 or earlier, and for one that only recovers the slot.</summary>
+    /// <summary>
+    /// True if the slot's current owner has written the list. False for an owner of release 0.3.0 or earlier, and for
+    /// an owner that only recovers the slot.
+    /// </summary>
     public static bool IsOfOwner(SlotRow slot) => slot.WordsOf(StateName) is [_, string tag, ..] && tag == slot.Owner;
 
     public static IEnumerable<string> Of(SlotRow slot) =>

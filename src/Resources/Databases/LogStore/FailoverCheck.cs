@@ -5,9 +5,10 @@ using Ccr.Resources.Xa;
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// What a process that has run through a change of the store's origin can say for the slots of others (ADR 0030). If
-/// the new server has this process's last heartbeat, it was receiving from the old one then. It is no clone: this
-/// process's own connection has led to it. One more proof has to show that it also has all later writes.
+/// Lets a process that has run through a change of the store's origin vouch for the slots of other processes (ADR
+/// 0030). If the new server has this process's last heartbeat, it was receiving from the old server at that time. The
+/// new server is no clone, because this process's own connection has led to it. A further proof has to show that it
+/// also has all later writes.
 /// </summary>
 internal sealed class FailoverCheck(SlotTable table, StoreSql sql, StoreReports reports)
 {
@@ -27,24 +28,29 @@ internal sealed class FailoverCheck(SlotTable table, StoreSql sql, StoreReports 
     /// <summary>The server's timeline at the last heartbeat. It is 0 where that is not known.</summary>
     public long Timeline => Volatile.Read(ref _timeline);
 
-    /// <summary>The last change of the timeline, if it has lost nothing. It is set before the timeline.</summary>
+    /// <summary>
+    /// The last change of the timeline, if that change has lost nothing. It is set before <see cref="Timeline"/>
+    /// changes.
+    /// </summary>
     public LosslessFailover? Lossless => _lossless;
 
-    /// <summary>True until a heartbeat has looked at a change to this origin.</summary>
+    /// <summary>True if the store has changed to this origin, and no heartbeat has checked that change yet.</summary>
     public bool IsPending(string origin) => _last is { } last && !Fingerprint.AreSame(last.Origin, origin);
 
-    /// <summary>True for an earlier origin of this store. The store may lack writes, but is no clone of it.</summary>
+    /// <summary>
+    /// True for an earlier origin of this store. The store may lack writes, but is no clone of that origin.
+    /// </summary>
     public bool HasFollowed(string origin) => Array.Exists(_followed, one => Fingerprint.AreSame(one, origin));
 
-    /// <summary>The store has lost something.</summary>
+    /// <summary>Discards all proofs, because the store has lost writes.</summary>
     public void Forget() => (_last, _lossless, _followed) = (null, null, []);
 
-    /// <summary>The heartbeat's session has ended.</summary>
+    /// <summary>Records that the heartbeat's session has ended.</summary>
     public void Interrupted() => _wasInterrupted = true;
 
-    /// <summary>Takes a heartbeat that has shown no loss.</summary>
+    /// <summary>Processes a heartbeat that has shown no lost write.</summary>
     /// <param name="rows">All rows, before the heartbeat.</param>
-    /// <param name="own">Those that it has raised.</param>
+    /// <param name="own">The rows whose counters the heartbeat has raised.</param>
     /// <param name="cancel">Ends the wait.</param>
     public void Saw(IReadOnlyList<SlotRow> rows, SlotRow[] own, CancellationToken cancel)
     {
@@ -86,7 +92,10 @@ internal sealed class FailoverCheck(SlotTable table, StoreSql sql, StoreReports 
         }
     }
 
-    /// <summary>Each write of the log raises both numbers, and must not hide a heartbeat that is lost.</summary>
+    /// <summary>
+    /// True if the row has the last heartbeat. It compares Beat minus Position, because each log write raises both, and
+    /// must not hide a lost heartbeat.
+    /// </summary>
     private static bool HasLastBeat(SlotRow old, SlotRow now) =>
         old.Mark == now.Mark && now.Beat - now.Position > old.Beat - old.Position;
 
@@ -101,13 +110,18 @@ internal sealed class FailoverCheck(SlotTable table, StoreSql sql, StoreReports 
         : Timeline > 0 && FollowsShutdown(last, timeline, query => Ask(query, cancel)) ? FailoverRule.CleanShutdown
         : null;
 
-    /// <summary>A timeline between the two may have had writes that are lost.</summary>
+    /// <summary>
+    /// True if the new timeline directly follows a clean shutdown. A timeline in between may have had writes that are
+    /// lost.
+    /// </summary>
     private bool FollowsShutdown(Look last, long timeline, Func<string, string> ask) =>
         sql.FollowsShutdown(Timeline, ask)
         || (timeline == Timeline + 1 && last.Reserved is { } reserved
             && reserved.IsContinuedBy(ask(OidReservation.Query), table.Server.Started, timeline));
 
-    /// <summary>A server that rejects the query has no proof, and must not fail every heartbeat.</summary>
+    /// <summary>
+    /// Returns "" if the server rejects the query. Such a server has no proof, and must not fail every heartbeat.
+    /// </summary>
     private string Ask(string query, CancellationToken cancel)
     {
         try
@@ -123,7 +137,10 @@ internal sealed class FailoverCheck(SlotTable table, StoreSql sql, StoreReports 
 
     private sealed record Look(string Origin, bool IsSynchronous, SlotRow[] Own)
     {
-        /// <summary>From before that heartbeat, so a server that has the heartbeat has replayed it.</summary>
+        /// <summary>
+        /// The reservation from before this heartbeat. A server that has the heartbeat has also replayed the
+        /// reservation.
+        /// </summary>
         public OidReservation? Reserved { get; init; }
     }
 }

@@ -17,10 +17,10 @@ internal sealed class FinishedSlots(TimeProvider time)
     private readonly ConcurrentDictionary<string, (string Version, ManagerIdentity Last)> _notes = [];
     private readonly ConcurrentDictionary<string, (long First, long Last)> _asked = [];
 
-    /// <summary>A peer that keeps asking for so long needs more than the note.</summary>
+    /// <summary>If a peer keeps querying a slot for this long, the note is not enough for that peer.</summary>
     public TimeSpan AskLimit { get; set; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>The value for the slot's state. Its first word is its version.</summary>
+    /// <summary>Returns the note for the slot's state. The first word is the format's version.</summary>
     public static string NoteOf(ManagerIdentity owner) => Convert.ToBase64String(
         Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"1 {owner.Log} {owner.Epoch}")));
 
@@ -42,14 +42,14 @@ internal sealed class FinishedSlots(TimeProvider time)
 
     public ManagerIdentity? Of(string node) => _notes.GetValueOrDefault(node).Last;
 
-    /// <summary>A peer asks once a second.</summary>
+    /// <summary>Records a peer's query about a slot. A peer repeats its query once a second.</summary>
     public void Asked(string node)
     {
         long now = time.GetTimestamp();
         _asked.AddOrUpdate(node, (now, now), (_, before) => (IsRecent(before.Last) ? before.First : now, now));
     }
 
-    /// <summary>True when the slot has a note, and no peer keeps asking after it was told.</summary>
+    /// <summary>True if the slot has a note, and no peer keeps querying after it has received the note.</summary>
     public bool Suffices(SlotRow row) => _notes.GetValueOrDefault(row.Node).Version == row.Version
         && !(_asked.TryGetValue(row.Node, out (long First, long Last) asked) && IsRecent(asked.Last)
             && time.GetElapsedTime(asked.First, asked.Last) >= AskLimit);

@@ -5,7 +5,7 @@ namespace Ccr.Resources.Databases;
 
 /// <summary>
 /// Runs the <see cref="DecisionCleanup"/> for the logs of free slots, whose last owner had to keep the youngest
-/// decisions. The owner of the first taken slot does it.
+/// decisions. The owner of the first taken slot runs the cleanup.
 /// </summary>
 internal sealed class FreeSlotCleanup(SqlSlotStore store)
 {
@@ -14,7 +14,7 @@ internal sealed class FreeSlotCleanup(SqlSlotStore store)
     private Dictionary<long, long> _freeSinceMs = [];
     private HashSet<long> _swept = [];
 
-    /// <summary>Does nothing while a database does not answer.</summary>
+    /// <summary>Runs one cleanup. It does nothing while a database does not respond.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
         SlotRow[] rows = [.. store.Heartbeat.Seen.Rows.Where(row => row.IsUsable)];
@@ -60,7 +60,7 @@ internal sealed class FreeSlotCleanup(SqlSlotStore store)
         if (await cleanup.RunAsync(cancel).ConfigureAwait(false) is { } shown
             && !shown.Any(one => StoreBranches.EpochOf(one, row.Log) is not null))
         {
-            // No branch name has the numbers any more by which the slot knew its deciders.
+            // No branch name refers to the slot's identities of its deciding databases any more.
             foreach (SqlDatabase one in all.Select(known => (SqlDatabase)known.Database!)
                 .Where(one => cleanup.Tables.Contains(one.Decisions)))
             {

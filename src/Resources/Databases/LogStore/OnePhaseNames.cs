@@ -15,7 +15,7 @@ internal static class OnePhaseNames
     public static string Encode(IEnumerable<string> names) => Convert.ToBase64String(
         Encoding.UTF8.GetBytes(string.Join(' ', names.Select(Uri.EscapeDataString).Prepend(Format))));
 
-    /// <summary>Null for a slot of release 0.3.0 or earlier.</summary>
+    /// <summary>Returns the slot's one-phase databases, or null for a slot of release 0.3.0 or earlier.</summary>
     public static string[]? Of(SlotRow slot) =>
         slot.WordsOf(StateName) is [Format, .. string[] names] ? [.. names.Select(Uri.UnescapeDataString)] : null;
 }

@@ -5,8 +5,9 @@ using Ccr.Protocol.Names;
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// The logs that a slot had before it got a new one. Only a free slot gets one, so their transactions have finished.
-/// The outbox needs that proof for their messages (ADR 0034). The value is "1 LOG:EPOCH...", the latest log first.
+/// The logs that a slot had before it got a new log. Only a free slot gets a new log, so the transactions of the
+/// earlier logs have finished. The outbox needs that proof for their messages (ADR 0034). The value is "1
+/// LOG:EPOCH...", the latest log first.
 /// </summary>
 internal static class ReplacedLogs
 {

@@ -5,11 +5,13 @@ using Ccr.Protocol.Messages;
 
 namespace Ccr.Resources.Databases;
 
-/// <summary>What a replica tells the others, in the state of its slot (ADR 0033).</summary>
-/// <param name="Tag">Its process. An older release that takes the slot over leaves the report as it is.</param>
-/// <param name="Host">Its machine or pod.</param>
-/// <param name="Version">Its version of Ccr.</param>
-/// <param name="Problems">Those that only it can see.</param>
+/// <summary>A replica's report to the other replicas, in the state of its slot (ADR 0033).</summary>
+/// <param name="Tag">
+/// The tag of the replica's process. An older release that takes the slot over leaves the report as it is.
+/// </param>
+/// <param name="Host">The replica's machine or pod.</param>
+/// <param name="Version">The replica's version of Ccr.</param>
+/// <param name="Problems">The problems that only this replica can see.</param>
 internal sealed record ReplicaReport(string Tag, string Host, string Version, IReadOnlyList<HealthProblem> Problems)
 {
     public const string StateName = "report";
@@ -19,7 +21,9 @@ internal sealed record ReplicaReport(string Tag, string Host, string Version, IR
     public static ReplicaReport Own(string? tag, IReadOnlyList<HealthProblem> problems) =>
         new(tag ?? "", Environment.MachineName, CcrTelemetry.Version ?? "", problems);
 
-    /// <summary>Null unless it is a report of this format, by that process.</summary>
+    /// <summary>
+    /// Parses a report. Returns null unless it has this format, and was written by the process with this tag.
+    /// </summary>
     public static ReplicaReport? Decode(byte[]? stored, string tag)
     {
         try
@@ -44,7 +48,7 @@ internal sealed record ReplicaReport(string Tag, string Host, string Version, IR
         ["problems"] = new JsonArray([.. Problems.Select(JsonOf)]),
     }.ToJsonString());
 
-    /// <summary>Its problems as another process shows them.</summary>
+    /// <summary>The replica's problems, as another process shows them.</summary>
     public IEnumerable<HealthProblem> ProblemsAt(string slot) =>
         Problems.Select(one => one with { Cause = $"At {slot} on {Host}: {one.Cause}" });
 

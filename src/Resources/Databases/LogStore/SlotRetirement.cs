@@ -7,7 +7,7 @@ namespace Ccr.Resources.Databases;
 
 /// <summary>
 /// Frees a slot that this process cannot recover, if nothing is left to recover (ADR 0030). It ends no branch and no
-/// session, and the slot keeps its log and its origin. So it is also safe in an old copy and in a clone.
+/// session, and the slot keeps its log and its origin. So this is also safe in an old copy and in a clone.
 /// </summary>
 internal sealed class SlotRetirement(SqlSlotStore store, TimeProvider time)
 {
@@ -20,10 +20,10 @@ internal sealed class SlotRetirement(SqlSlotStore store, TimeProvider time)
     public bool IsWaiting(SlotRow row) => _finished.GetValueOrDefault(row.Node) is var (version, since)
         && version == row.Version && time.GetElapsedTime(since) < OwnerPatience;
 
-    /// <summary>False when something may be unfinished. Otherwise it frees the slot, now or at a later call.</summary>
+    /// <summary>Frees the slot, now or at a later call. Returns false if something may be unfinished.</summary>
     /// <param name="row">A slot without a living owner.</param>
     /// <param name="isTrusted">The store is not a copy of the one in which the slot was written.</param>
-    /// <param name="scan">From after the row was read.</param>
+    /// <param name="scan">A scan that began after the row was read.</param>
     /// <param name="cancel">Ends the wait.</param>
     public bool TryRetire(SlotRow row, bool isTrusted, SlotScan scan, CancellationToken cancel)
     {
@@ -61,8 +61,8 @@ internal sealed class SlotRetirement(SqlSlotStore store, TimeProvider time)
     }
 
     /// <summary>
-    /// An owner fills reserved batches without a change of its row. So where batches can be reserved, this call only
-    /// fences the owner, and the slot is freed after its log was read again.
+    /// Frees a slot. An owner fills reserved batches without changing its row. So if batches can be reserved, this call
+    /// only fences the owner. The slot is then freed after its log was read again.
     /// </summary>
     public void Free(SlotRow row, CancellationToken cancel)
     {
@@ -78,12 +78,17 @@ internal sealed class SlotRetirement(SqlSlotStore store, TimeProvider time)
 
     public bool HasNoRecords(SlotRow row, CancellationToken cancel) => LiveRecordsOf(row, cancel) is [];
 
-    /// <summary>The record that forgets a commit is not flushed, so the last commit usually seems unfinished.</summary>
+    /// <summary>
+    /// True for a commit record that names only these databases. The record that forgets a commit is not flushed, so
+    /// the last commit usually seems unfinished.
+    /// </summary>
     public static bool ConcernsOnlyDatabases(LogContent record, IReadOnlyDictionary<string, string> databases) =>
         record is LogCommit { Superior: null, Subordinates.Count: 0 } commit
             && commit.Servers.All(one => databases.ContainsKey(one.Server));
 
-    /// <summary>Null for a log that is damaged, or has changed since the row was read.</summary>
+    /// <summary>
+    /// Reads the live records of a slot. Returns null if the log is damaged, or has changed since the row was read.
+    /// </summary>
     public LogContent[]? LiveRecordsOf(SlotRow row, CancellationToken cancel)
     {
         try

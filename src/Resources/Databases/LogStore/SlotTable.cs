@@ -20,7 +20,7 @@ internal sealed class SlotTable(
     /// <summary>No connection pooler is in between.</summary>
     public bool IsDirect => _heartbeat.IsDirect;
 
-    /// <summary>What the server said in the last heartbeat that read a row.</summary>
+    /// <summary>The server's state at the last heartbeat that read a row.</summary>
     public ServerState Server { get; private set; } = ServerState.Unknown;
 
     private string Own => $"FROM {_sql.Slots} WHERE application = '{application}'";
@@ -47,7 +47,7 @@ internal sealed class SlotTable(
             cancel);
     }
 
-    /// <summary>The marks of all rows, by the heartbeat's connection. It writes nothing.</summary>
+    /// <summary>Reads the marks of all rows on the heartbeat's connection, without a write.</summary>
     public List<long> Marks(CancellationToken cancel) =>
         _heartbeat.Run($"SELECT mark {Own}", row => row.Number(0), cancel);
 
@@ -80,7 +80,7 @@ internal sealed class SlotTable(
         slot.FirstPosition == 0 ? [] : _writer.Run(
             _sql.BatchesOf(slot), row => (row.Number(0), (byte[])row.GetValue(1)), cancel);
 
-    /// <summary>True for a batch that is reserved, and not filled. It asks by the heartbeat's connection.</summary>
+    /// <summary>True for a batch that is reserved, and not filled. The query uses the heartbeat's connection.</summary>
     public bool IsEmpty(string node, long position, CancellationToken cancel) => _heartbeat.Run(
         $"SELECT 1 FROM {_sql.Log} WHERE node = '{node}' AND position = {position} AND batch = ''", row => 0, cancel)
         .Count > 0;
@@ -92,7 +92,9 @@ internal sealed class SlotTable(
     public bool TryConfirm(string node, long mark, CancellationToken cancel) =>
         Update($"mark = {mark}", Is(node, mark), cancel);
 
-    /// <summary>A state that is not null replaces that of the slot.</summary>
+    /// <summary>
+    /// Sets the slot's status. If <paramref name="state"/> is not null, it replaces the slot's state.
+    /// </summary>
     public void Release(string node, long mark, string status, CancellationToken cancel, string? state = null) =>
         Update(
             $"status = '{status}'" + (state is null ? "" : $", state = {StoreSql.StateParameter}"), Is(node, mark),
@@ -103,7 +105,7 @@ internal sealed class SlotTable(
         $"status = '{status}', epoch = {seen.Epoch + 1}, mark = {SlotRow.NewMark()}",
         $"{Is(seen.Node, seen.Mark)} AND beat = {seen.Beat} AND position = {seen.Position}", cancel);
 
-    /// <summary>The text that a query returns.</summary>
+    /// <summary>Runs a query, and returns the text of its first row.</summary>
     public string Ask(string query, bool isHeartbeat, CancellationToken cancel) =>
         (isHeartbeat ? _heartbeat : _writer).Run(query, row => row.Text(0), cancel).FirstOrDefault("");
 
@@ -111,7 +113,9 @@ internal sealed class SlotTable(
     public bool TryDistrust(string node, long mark, string why, CancellationToken cancel) =>
         Update($"origin = '{why}'", Is(node, mark), cancel);
 
-    /// <summary>The same for all slots. Owners that are alive write their logs again.</summary>
+    /// <summary>
+    /// Marks all slots as old copies, so that nobody recovers them. Living owners write their logs again.
+    /// </summary>
     public void DistrustAll(CancellationToken cancel) => Update(
         $"origin = '{SlotRow.OldCopy}'", $"application = '{application}' AND format = {SlotRow.CurrentFormat}", cancel);
 

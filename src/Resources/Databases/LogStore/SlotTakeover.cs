@@ -3,8 +3,8 @@ using Ccr.CcrManager;
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// Takes one slot, in any shared store: it fences the old owner, and only then trusts what it reads of the log. A store
-/// supplies the steps, which throw <see cref="IOException"/> when it does not answer.
+/// Takes one slot, in any shared store. It fences the old owner, and only then trusts what it reads of the log. A store
+/// supplies the steps, which throw <see cref="IOException"/> when the store does not respond.
 /// </summary>
 /// <param name="watch">Null for a process whose transactions run in other programs.</param>
 internal abstract class SlotTakeover<TSlot>(TakeoverWatch? watch)
@@ -13,7 +13,9 @@ internal abstract class SlotTakeover<TSlot>(TakeoverWatch? watch)
     /// <summary>The tags of earlier owners that may still have open transactions.</summary>
     protected abstract IEnumerable<string> EarlierOwners { get; }
 
-    /// <summary>Null when the slot has changed since it was read, or its log is damaged.</summary>
+    /// <summary>
+    /// Takes the slot. Returns null if the slot has changed since it was read, or its log is damaged.
+    /// </summary>
     public TSlot? TryTake(bool isOwn, CancellationToken cancel)
     {
         if (!TryFence() || TryOpen() is not { } slot)

@@ -3,7 +3,9 @@ using Ccr.CcrManager;
 
 namespace Ccr.Resources.Databases;
 
-/// <summary>Raises the beat of this process's slots about once a second, and reads all.</summary>
+/// <summary>
+/// Raises the heartbeat counters of this process's slots about once a second, and reads the rows of all slots.
+/// </summary>
 internal sealed class SqlHeartbeat(StoreDatabases databases, SlotTable table, StoreReports reports, TimeProvider time)
     : StoreHeartbeat(time, TimeSpan.FromMilliseconds(IntervalMs), TimeSpan.FromMilliseconds(RetryMs), new()),
     IAsyncDisposable
@@ -33,7 +35,7 @@ internal sealed class SqlHeartbeat(StoreDatabases databases, SlotTable table, St
     /// <summary>True when each slot was free at the last heartbeat, or had a living owner.</summary>
     public bool HasSeenNoOrphan => _hasSeenNoOrphan;
 
-    /// <summary>True from a sign of an old copy until all slots are marked. Nothing may be taken meanwhile.</summary>
+    /// <summary>True from evidence of an old copy until all slots are marked. Nothing may be taken meanwhile.</summary>
     public bool HasPendingOldCopyMark => Volatile.Read(ref _signs) > 0;
 
     public void Add(SqlSlot slot) => _held[slot] = true;
@@ -42,8 +44,8 @@ internal sealed class SqlHeartbeat(StoreDatabases databases, SlotTable table, St
 
     public bool Holds(string node) => _held.Any(one => one.Key.Node == node);
 
-    /// <summary>The store has lost something, so it may have lost records of any slot (SEM-6).</summary>
-    /// <param name="evidence">What is reported; null: nothing.</param>
+    /// <summary>Records that the store has lost a write. It may then have lost records of any slot (SEM-6).</summary>
+    /// <param name="evidence">The text to report, or null to report nothing.</param>
     public void SawOldCopy(string? evidence)
     {
         Interlocked.Increment(ref _signs);
@@ -54,7 +56,9 @@ internal sealed class SqlHeartbeat(StoreDatabases databases, SlotTable table, St
         }
     }
 
-    /// <summary>While a transaction waits, even an empty database gets the tables.</summary>
+    /// <summary>
+    /// Checks the store. While a transaction waits for it, the store's tables are created even in an empty database.
+    /// </summary>
     public override async Task CheckAsync(bool isNeeded = false)
     {
         databases.AddWaiting(isNeeded ? 1 : 0);
@@ -62,7 +66,9 @@ internal sealed class SqlHeartbeat(StoreDatabases databases, SlotTable table, St
         databases.AddWaiting(isNeeded ? -1 : 0);
     }
 
-    /// <summary>Marks all slots after <see cref="SawOldCopy"/>; false when there was no sign.</summary>
+    /// <summary>
+    /// Marks all slots after <see cref="SawOldCopy"/>. Returns false if there was no evidence of an old copy.
+    /// </summary>
     public bool MarkSlotsAsOldCopy(CancellationToken cancel)
     {
         int signs = Volatile.Read(ref _signs);
@@ -77,7 +83,9 @@ internal sealed class SqlHeartbeat(StoreDatabases databases, SlotTable table, St
 
     public ValueTask DisposeAsync() => new(Task.WhenAll(StopAsync(), _stopping.CancelAsync()));
 
-    /// <summary>It is no heartbeat, because their number stands for time.</summary>
+    /// <summary>
+    /// Confirms the slots by a read instead of a heartbeat, because the number of heartbeats measures time.
+    /// </summary>
     protected override bool TryConfirm()
     {
         if (Failure is not null)
@@ -164,7 +172,7 @@ internal sealed class SqlHeartbeat(StoreDatabases databases, SlotTable table, St
             table.ReadOrigin(isHeartbeat: true, stop);
         }
 
-        if (Failure is not null) // first: a slot that is found to be lost may still ask what became of its last batch
+        if (Failure is not null) // this comes first, because a lost slot may still query the outcome of its last batch
         {
             reports.Up();
             Status = new StoreStatus(Status.AnsweredAt, NeedsRecheck: true);

@@ -9,7 +9,10 @@ namespace Ccr.Resources.Databases;
 /// <summary>A slot of the database store that this process has taken, until it is released or lost.</summary>
 internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
 {
-    /// <summary>Enough for a statement that times out, a new connection, and the question what became of it.</summary>
+    /// <summary>
+    /// How long closing may take. It covers a statement that times out, a new connection, and the query for that
+    /// statement's outcome.
+    /// </summary>
     private const int CloseMs = 20_000;
 
     private readonly SqlSlotStore _store;
@@ -46,10 +49,14 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
 
     public bool IsClosing => Volatile.Read(ref _isClosing) != 0;
 
-    /// <summary>The program's databases by their names in the slot. Null where it has all, under those names.</summary>
+    /// <summary>
+    /// The program's databases by their names in the slot. Null if the program has all of them under the same names.
+    /// </summary>
     public IReadOnlyDictionary<string, DatabaseDefinition>? Found { get; init; }
 
-    /// <summary>Nothing was left in the databases that this program lacks.</summary>
+    /// <summary>
+    /// The slot was free when it was taken. So nothing was left in the databases that this program lacks.
+    /// </summary>
     public bool WasFree { get; init; }
 
     public bool IsFirstLook { get; init; }
@@ -74,7 +81,7 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
         Lose(SlotLossKind.OtherOwner, branch);
     }
 
-    /// <summary>Takes what a heartbeat has read.</summary>
+    /// <summary>Checks the row that a heartbeat has read for a takeover and for lost writes.</summary>
     /// <param name="row">The slot's row before that heartbeat, or null.</param>
     /// <param name="position"><see cref="Position"/> before that heartbeat.</param>
     /// <param name="filled"><see cref="LastFilled"/> before that heartbeat.</param>
@@ -92,7 +99,7 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
             return;
         }
 
-        // One look at a batch is enough: a store that loses it later also loses this heartbeat.
+        // Each batch is checked only once. A store that loses the batch later also loses this heartbeat.
         bool hasLostWrites = row.Beat < _beat || row.Position < position
             || (filled > _checked && _store.Table.IsEmpty(Node, filled, cancel));
         _checked = filled;
@@ -151,7 +158,8 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
             }
             catch (Exception e) when (e is IOException or OperationCanceledException)
             {
-                // It may be committed. The same statement is sent again, and the position keeps it from counting twice.
+                // The write may be committed. The same statement is sent again, and the position keeps it from counting
+                // twice.
                 wasSent = true;
             }
         }
@@ -223,7 +231,7 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
         }
     }
 
-    /// <summary>Its writes fail instead of waiting for the store.</summary>
+    /// <summary>Makes the slot's writes fail instead of waiting for the store.</summary>
     public void StopWaiting() => _closing.Cancel();
 
     protected override void ReportLoss(string why) => _store.Reports.Lost(why);
@@ -255,7 +263,7 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
-            // Its heartbeat stops, and so another process takes it over.
+            // The slot's heartbeat stops, so another process takes the slot over.
         }
 
         _store.Heartbeat.Remove(this);
@@ -268,7 +276,7 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
 
     private string TakenOver => TextOf(new SlotLoss(SlotLossKind.TakenOver, Node));
 
-    /// <summary>Null: it has to be sent again.</summary>
+    /// <summary>Returns the outcome of a write, or null if the write has to be sent again.</summary>
     private BatchFate? TryWrite(BatchWrite write, bool wasSent)
     {
         if (_store.Table.TryWrite(write, _closing.Token))
@@ -284,7 +292,8 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
             LoseTo(row);
             if (write.Fills > 0)
             {
-                // The takeover has noted the end of the reservation, which says nothing about this batch.
+                // The takeover has recorded the end of the reservation, which does not show whether this batch was
+                // written.
                 return wasSent ? BatchFate.Unknown : BatchFate.Rejected;
             }
 
@@ -303,7 +312,10 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
         return write.Snapshot is null ? BatchFate.NeedsSnapshot : null;
     }
 
-    /// <summary>The log learns of a transaction's end a moment after its caller, who may empty the store.</summary>
+    /// <summary>
+    /// True if only commits of databases are unfinished. The log learns of a transaction's end a moment after the
+    /// caller does, and the caller may empty the store in between.
+    /// </summary>
     private bool HasOnlyCommitsOfDatabases() => !Log.HasUnfinished || Log.StoredTransactions()
         ?.All(one => SlotRetirement.ConcernsOnlyDatabases(one, _store.Databases.Places)) == true;
 

@@ -21,7 +21,7 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
     private readonly TakeoverWatch _watch;
     private readonly ConcurrentDictionary<string, Attempt> _tried = new(StringComparer.Ordinal);
 
-    /// <summary>Slots without an owner that are needed for recovery, as they were then.</summary>
+    /// <summary>The slots without an owner that recovery needs, each with its row at the time of the request.</summary>
     private readonly ConcurrentDictionary<string, SlotRow> _wanted = new(StringComparer.Ordinal);
 
     /// <summary>The versions of free slots that this process can neither use nor renew.</summary>
@@ -30,7 +30,9 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
     private readonly ConcurrentDictionary<string, Attempt> _givesWay = new(StringComparer.Ordinal);
     private Func<SlotRow, bool>? _isNeeded;
 
-    /// <summary>It does nothing by itself before <see cref="Start"/>. The simulator passes its connections.</summary>
+    /// <summary>
+    /// Creates the store, which is passive until <see cref="Start"/>. The simulator passes its own connections.
+    /// </summary>
     public SqlSlotStore(
         StoreDatabases databases, string application, ILogger logger, TimeProvider time,
         Func<bool, IStoreConnection>? connect = null)
@@ -78,7 +80,9 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
     /// <summary>Runs work that may block on another thread.</summary>
     public Action<Action> RunLater { get; init; } = work => _ = Task.Run(work);
 
-    /// <summary>The first claim waits until it is known which owners are alive: the program may not run long.</summary>
+    /// <summary>
+    /// True if the first claim waits until it is known which owners are alive, because the program may not run long.
+    /// </summary>
     public bool WaitsForLiveness { get; init; } = true;
 
     public IEnumerable<string> Names => SlotClaim.ReplicaNames(_application);
@@ -99,7 +103,9 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
     public IEnumerable<StoreProblem> Problems =>
         Reports.Open(Heartbeat.Seen.Rows.ToArray() is [_, ..] rows ? Array.FindAll(rows, IsAbandoned) : null);
 
-    /// <summary>Those that the tables do not show, for ccrctl. One that concerns a slot has it as its node.</summary>
+    /// <summary>
+    /// The problems that ccrctl cannot read from the tables. A problem that concerns a slot has that slot as its node.
+    /// </summary>
     public IEnumerable<HealthProblem> SharedProblems => Problems
         .Where(one => one.Kind is not (StoreProblemKind.UnknownBranch or StoreProblemKind.LaterFormat))
         .Select(one => HealthOf(one) with { Node = one.Kind == StoreProblemKind.OldCopy ? "" : one.Subject });
@@ -116,14 +122,17 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
         return this;
     }
 
-    /// <summary>For a process whose own slot is in another store. It takes over only the slots that it needs.</summary>
+    /// <summary>
+    /// Starts the store for a process whose own slot is in another store. That process takes over only the slots that
+    /// it needs.
+    /// </summary>
     public void StartForRecovery(Func<SlotRow, bool> isNeeded)
     {
         (_isNeeded, Reports.IsOtherStore) = (isNeeded, true);
         Heartbeat.Start();
     }
 
-    /// <summary>It reports what the heartbeat has seen, and sends no statement.</summary>
+    /// <summary>Reports what the heartbeat has seen, and sends no statement.</summary>
     public Task CheckAsync(HealthFindings findings, CancellationToken cancellation)
     {
         if (Heartbeat.Failure is var failure && (failure is not null || Heartbeat.Silence > Info.DownAfter))
@@ -177,7 +186,7 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
             : null;
     }
 
-    /// <summary>False for a row that was copied with the store. Its addresses lead to the original.</summary>
+    /// <summary>False for a row that was copied with the store. Such a row's addresses lead to the original.</summary>
     public bool WasWrittenHere(SlotRow row) => row.IsUsable && Fingerprint.AreSame(row.Origin, Table.Origin);
 
     public void AskForOwner(string node)
@@ -191,7 +200,9 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
 
     public ManagerIdentity? FinishedStartOf(string node) => Finished.Of(node);
 
-    /// <summary>Reads the starts after which a slot was free. It may have another owner or another log now.</summary>
+    /// <summary>
+    /// Reads the starts after which a slot was free. The slot may have another owner or another log now.
+    /// </summary>
     public IEnumerable<ManagerIdentity> ReadFinishedStarts(string node, CancellationToken cancel) =>
         Table.Find(node, cancel) is { IsUsable: true } row
             ? ReplacedLogs.Of(row).Prepend(FinishedSlots.NotedIn(row)).OfType<ManagerIdentity>()
@@ -200,18 +211,27 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
     public bool IsWanted(SlotRow row) =>
         _wanted.GetValueOrDefault(row.Node)?.Mark == row.Mark && !Finished.Suffices(row);
 
-    /// <summary>Claims pass over this free slot until it changes.</summary>
+    /// <summary>Makes claims skip this free slot until it changes.</summary>
     public void KeepForPeers(SlotRow row) => _kept[row.Node] = row.Version;
 
-    /// <summary>This process has released a slot that it could not finish. Others get time to take it.</summary>
+    /// <summary>
+    /// Records that this process has released a slot that it could not finish. Other replicas get time to take the
+    /// slot.
+    /// </summary>
     public void HeldPartly(SlotRow row, int databases) =>
         _heldPartly[row.Node] = new Attempt(row.Version, Time.GetTimestamp(), databases);
 
-    /// <summary>False as soon as the program has registered more of the slot's databases.</summary>
+    /// <summary>
+    /// True for a while after <see cref="HeldPartly"/>. False as soon as the program has registered more of the slot's
+    /// databases.
+    /// </summary>
     public bool WasHeldPartly(SlotRow row, int databases) => _heldPartly.GetValueOrDefault(row.Node) is { } last
         && databases <= last.Databases && Time.GetElapsedTime(last.At) < RejectedRetry;
 
-    /// <summary>True at first: a replica that has all of the slot's databases must get it before this one.</summary>
+    /// <summary>
+    /// True during the head start of other replicas. A replica that has all of the slot's databases must get the slot
+    /// before this process does.
+    /// </summary>
     public bool GivesWay(SlotRow row)
     {
         if (_givesWay.GetValueOrDefault(row.Node) is not { } since || since.Version != row.Version)
@@ -222,7 +242,7 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
         return Time.GetElapsedTime(since.At) < HeadStart;
     }
 
-    /// <summary>All slots have to be released before.</summary>
+    /// <summary>The caller has to release all slots first.</summary>
     public async ValueTask DisposeAsync()
     {
         await Heartbeat.DisposeAsync().ConfigureAwait(false);

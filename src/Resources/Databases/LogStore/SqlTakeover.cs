@@ -21,18 +21,29 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
     protected override IEnumerable<string> EarlierOwners =>
         row.Status == SlotRow.Free ? [] : _taken.Takeovers.Select(one => one.Owner);
 
-    /// <summary>A peer can be in doubt about a transaction that has left no record, and ask this log.</summary>
+    /// <summary>
+    /// True if the log has had peers. A peer can be in doubt about a transaction that has left no record, and query
+    /// this log.
+    /// </summary>
     private bool HasPeers => row.State.ContainsKey(PeerFile.Name) && row.Origin != SlotRow.Damaged;
 
-    /// <summary>That owner may wake up and prepare a branch, so the log must not forget any database.</summary>
+    /// <summary>
+    /// True if an earlier owner was fenced. That owner may wake up and prepare a branch, so the log must not forget any
+    /// database.
+    /// </summary>
     private bool HasFencedOwner => row.Takeovers.Any(one => one.Owner.Length > 0);
 
-    /// <summary>A database that this program has at another place. The store may be an undetected clone.</summary>
+    /// <summary>
+    /// A database of the slot that this program has at another location, or null. The store may then be an undetected
+    /// clone.
+    /// </summary>
     private string? Moved =>
         row.Resources.Keys.Except(store.Databases.Match(row).Keys).Intersect(store.Databases.Places.Keys)
             .FirstOrDefault();
 
-    /// <summary>Null when the row has changed, or must not be taken. The latter is reported.</summary>
+    /// <summary>
+    /// Takes the slot. Returns null if the row has changed, or must not be taken. The latter is reported.
+    /// </summary>
     public async Task<SqlSlot?> TryAsync()
     {
         string origin = store.Table.ReadOrigin(isHeartbeat: false, cancel);
@@ -49,14 +60,14 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
             if (!IsOwn && row.Status == SlotRow.Free && store.Finished.Suffices(row)
                 && !_watch.HasBranches(row.Identity))
             {
-                return null; // only a peer has asked for it, and is told the note
+                return null; // only a peer needs the slot, and the stored note answers that peer
             }
         }
 
         if (IsOwn && row.Status == SlotRow.Free && HasPeers
             && (!isTrusted || (HasFencedOwner && row.Resources.Keys.Except(store.Databases.Places.Keys).Any())))
         {
-            return Keep(); // without a scan, because each start passes such slots
+            return Keep(); // no scan here, because every start skips such slots
         }
 
         bool hasLaterEpoch = await store.Databases.HasLaterEpochAsync(row, cancel).ConfigureAwait(false);
@@ -106,7 +117,7 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
         }
         catch (IOException) when (row.Status == SlotRow.Taken)
         {
-            _watch.EndSessions([row.Owner]); // one of them may hold the lock on the row
+            _watch.EndSessions([row.Owner]); // one of the owner's sessions may hold the row's lock
             throw;
         }
     }
@@ -144,7 +155,10 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
         return store.Heartbeat.HasPendingOldCopyMark ? null : TryTake(IsOwn, cancel);
     }
 
-    /// <summary>For a slot that may lack records. A clone must not commit the branches of its original.</summary>
+    /// <summary>
+    /// Tries to free a slot that may lack records. It commits decided branches only if the store is no clone, because a
+    /// clone must not commit the branches of its original.
+    /// </summary>
     private async Task<bool> TryRetireAsync()
     {
         if (store.Heartbeat.Failover.HasFollowed(row.Origin)
@@ -201,7 +215,7 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
         return slot;
     }
 
-    /// <summary>Takes the slot of a program with other databases, while this one can do something for it.</summary>
+    /// <summary>Takes the slot of a program with other databases, if this program can recover a part of it.</summary>
     private async Task<SqlSlot?> TakePartlyAsync(string origin)
     {
         if (Moved is { } moved)
@@ -223,7 +237,7 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
             return null;
         }
 
-        bool givesWay = store.GivesWay(row); // that time also runs while the slot is rejected
+        bool givesWay = store.GivesWay(row); // the head start also runs while the slot is rejected
         if ((scan.HasBranches || store.IsWanted(row)) && !store.WasHeldPartly(row, _found.Count))
         {
             return givesWay ? null : Take(row, origin);
@@ -233,7 +247,10 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
         return null;
     }
 
-    /// <summary>The original of a cloned store may go on with the old log, so the two must not share one.</summary>
+    /// <summary>
+    /// Gives the row a new log. The original of a cloned store may continue the old log, and the two stores must not
+    /// share a log.
+    /// </summary>
     private static SlotRow Renewed(SlotRow row, bool isTrusted) => row with
     {
         Log = LogIdentity.Read(RandomNumberGenerator.GetBytes(LogIdentity.Octets)),
@@ -243,7 +260,7 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
         Takeovers = isTrusted ? row.Takeovers : [],
     };
 
-    /// <summary>The list of another program stays. Only the places of its databases may have changed.</summary>
+    /// <summary>Keeps another program's list of databases, and updates only their fingerprints.</summary>
     private Dictionary<string, string> PlacesOf(Dictionary<string, DatabaseDefinition> found)
     {
         IReadOnlyDictionary<string, string> own = store.Databases.Places;
@@ -253,7 +270,7 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
 
     private SlotRow Next(SlotRow row, string origin)
     {
-        // What a copy says of an owner's last batch may not be what the original said.
+        // A copy and its original may disagree about an owner's last batch.
         bool isCopy = !Fingerprint.AreSame(row.Origin, origin);
         Takeover ended = new(isCopy ? 0 : row.Mark, row.Position, row.Status == SlotRow.Taken ? row.Owner : "");
         return row with

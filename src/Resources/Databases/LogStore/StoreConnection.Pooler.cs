@@ -10,7 +10,10 @@ namespace Ccr.Resources.Databases;
 /// </content>
 internal sealed partial class StoreConnection
 {
-    /// <summary>Half of PgBouncer's default pool. More replicas keep sessions only where the pool is seen.</summary>
+    /// <summary>
+    /// The most replicas for which the pool is probed with a burst: half of PgBouncer's default pool. More replicas
+    /// keep sessions only if the pool already shows enough of them.
+    /// </summary>
     private const int FillForReplicasMax = 9;
     private const int LookMs = 5_000, FillMs = 1_000, FillAgainMs = 600_000;
 
@@ -33,7 +36,7 @@ internal sealed partial class StoreConnection
     /// <summary>The heartbeat shares the session that the writer keeps.</summary>
     private StoreConnection Route => isHeartbeat && Writer is { _keepsSession: true } writer ? writer : this;
 
-    /// <summary>Decides every few seconds whether the pool can spare a session. It throws nothing.</summary>
+    /// <summary>Decides every few seconds whether the pool can spare a session. The method throws nothing.</summary>
     private void LookAtPool(CancellationToken cancel)
     {
         long now = databases.Time.NowMs();
@@ -83,7 +86,9 @@ internal sealed partial class StoreConnection
         return _isInTransaction ? $"{text}; {Begin}{IdleLimit}" : text;
     }
 
-    /// <summary>A pooler opens sessions only on demand, so its size shows only after a burst.</summary>
+    /// <summary>
+    /// Opens a burst of transactions. A pooler opens sessions only on demand, so its size shows only after a burst.
+    /// </summary>
     private async Task FillAsync(int sessions, CancellationToken cancel)
     {
         List<DbConnection> connections = [];
@@ -102,7 +107,7 @@ internal sealed partial class StoreConnection
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e) || e is TimeoutException)
         {
-            // The pool is smaller, or busy. The count of its sessions tells.
+            // The pool is smaller, or busy. The caller counts its sessions afterwards.
         }
         finally
         {
@@ -111,8 +116,8 @@ internal sealed partial class StoreConnection
     }
 
     /// <param name="Replicas">The taken slots of all applications in the store.</param>
-    /// <param name="Sessions">Those of the pooler that an application has used.</param>
-    /// <param name="Transactions">The open ones, except for those of stores.</param>
+    /// <param name="Sessions">The pooler's sessions that an application has used.</param>
+    /// <param name="Transactions">The open transactions, except for those of stores.</param>
     private sealed record Pool(int Replicas, long Sessions, long Transactions)
     {
         /// <summary>Most of the pool stays for the applications, even if every replica keeps a session.</summary>

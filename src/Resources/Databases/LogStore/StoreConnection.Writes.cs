@@ -6,7 +6,9 @@ namespace Ccr.Resources.Databases;
 /// <content>A store that takes no writes is down, so the heartbeat fails while a write to the log does.</content>
 internal sealed partial class StoreConnection
 {
-    /// <summary>A write that is repeated for a shorter time has only lost its connection.</summary>
+    /// <summary>
+    /// How long a write must keep failing before the store counts as down. A shorter failure is only a lost connection.
+    /// </summary>
     private static readonly TimeSpan FailsAfter = TimeSpan.FromSeconds(1);
 
     private static readonly ConditionalWeakTable<StoreDatabases, StoreConnection> Writers = [];
@@ -46,7 +48,10 @@ internal sealed partial class StoreConnection
         return isWritten;
     }
 
-    /// <summary>The beat is not raised either, so a replica that can write takes the slot over.</summary>
+    /// <summary>
+    /// Fails the heartbeat while a write keeps failing. The heartbeat counter then stops, so a replica that can write
+    /// takes the slot over.
+    /// </summary>
     private void ThrowIfWritesFail()
     {
         if (_failing.Values.FirstOrDefault(one => !one.Closing.IsCancellationRequested
@@ -56,8 +61,8 @@ internal sealed partial class StoreConnection
         }
     }
 
-    /// <param name="Failure">That of its last attempt.</param>
-    /// <param name="Since">The timestamp of its first attempt.</param>
-    /// <param name="Closing">It is repeated until then.</param>
+    /// <param name="Failure">The error of the last attempt.</param>
+    /// <param name="Since">The timestamp of the first attempt.</param>
+    /// <param name="Closing">The write is repeated until this token is canceled.</param>
     private sealed record FailingWrite(IOException Failure, long Since, CancellationToken Closing);
 }

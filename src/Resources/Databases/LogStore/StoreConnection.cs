@@ -19,13 +19,13 @@ internal sealed partial class StoreConnection(StoreDatabases databases, bool isH
     private volatile StoreSession? _session;
     private bool _isPrepared, _losesStatements;
 
-    /// <summary>No connection pooler was in between when it was last opened.</summary>
+    /// <summary>No connection pooler was in between when the connection was last opened.</summary>
     public bool IsDirect => _session is { IsDirect: true };
 
     /// <summary>Runs statements that can be repeated, and returns the rows of all of them.</summary>
     /// <remarks>A state is passed as <see cref="StoreSql.StateParameter"/>.</remarks>
-    /// <exception cref="IOException">They may have been committed or not.</exception>
-    /// <exception cref="OperationCanceledException">The same.</exception>
+    /// <exception cref="IOException">The statements may or may not have been committed.</exception>
+    /// <exception cref="OperationCanceledException">The statements may or may not have been committed.</exception>
     public List<T> Run<T>(
         string statements, Func<DbDataReader, T> read, CancellationToken cancel, string? state = null)
     {
@@ -158,7 +158,7 @@ internal sealed partial class StoreConnection(StoreDatabases databases, bool isH
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e))
         {
-            // It was broken already.
+            // The connection was already broken.
         }
 
         (_connection, _isPrepared, _isInTransaction, _keepsSession) = (null, false, false, false);

@@ -11,8 +11,8 @@ internal sealed partial class StoreDatabases
     /// Commits the branches of a slot that have a commit decision. It rolls nothing back, and writes no decision. The
     /// caller must know that the store is no clone. Returns the number of branches.
     /// </summary>
-    /// <param name="slot">It has no living owner.</param>
-    /// <param name="logged">The commit records in its log.</param>
+    /// <param name="slot">A slot without a living owner.</param>
+    /// <param name="logged">The commit records in the slot's log.</param>
     /// <param name="cancel">Ends the wait.</param>
     public async Task<int> CommitDecidedAsync(SlotRow slot, IEnumerable<LogCommit> logged, CancellationToken cancel)
     {

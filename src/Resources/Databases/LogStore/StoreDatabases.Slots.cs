@@ -3,16 +3,19 @@ using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
 
-/// <summary>What the servers of a slot's databases have shown of its log.</summary>
+/// <summary>What a scan of a slot's databases has found of the slot's log.</summary>
 /// <param name="HasBranches">One of the program's databases has a prepared branch.</param>
-/// <param name="Empty">The places of the databases whose whole server has none.</param>
-/// <param name="Scanned">The places of the program's databases that have answered.</param>
+/// <param name="Empty">The fingerprints of the databases whose whole server has no branch of the log.</param>
+/// <param name="Scanned">The fingerprints of the program's databases that have responded.</param>
 internal sealed record SlotScan(bool HasBranches, IReadOnlySet<string> Empty, IReadOnlySet<string> Scanned);
 
 /// <content>Compares the databases of a slot with those of this program (ADR 0030).</content>
 internal sealed partial class StoreDatabases
 {
-    /// <summary>A process that runs through an upgrade of a server sees the same database at two places.</summary>
+    /// <summary>
+    /// Every fingerprint that each database has had. A process that runs through a server's upgrade sees two for the
+    /// same database.
+    /// </summary>
     private readonly ConcurrentDictionary<(DatabaseDefinition Database, string Place), bool> _seenAt = [];
 
     /// <summary>A database of the slot that this program does not have under the same name, or null.</summary>
@@ -37,13 +40,19 @@ internal sealed partial class StoreDatabases
         where own is not null
         select (listed.Key, own)).ToDictionary();
 
-    /// <summary>Servers from one image share the system identifier. Those behind a pooler share an address.</summary>
+    /// <summary>
+    /// True if a database is on the store's server. Both the system identifier and the address must match: servers from
+    /// one image share the former, and servers behind a pooler share the latter.
+    /// </summary>
     public bool IsOnServerOfStore(DatabaseRegistry registry, string name) =>
         registry.IdentityOf(name)?.Split('/')[0] is { } system
         && system == registry.IdentityOf(StoreName)?.Split('/')[0]
         && registry.All.Any(one => one.Name == name && AddressOf(one, neighbor: "") == AddressOf(_store, neighbor: ""));
 
-    /// <summary>A server lists the branches of all its databases, also of those that this program lacks.</summary>
+    /// <summary>
+    /// Scans for the branches of a slot's log. A server lists the branches of all its databases, including those that
+    /// this program lacks.
+    /// </summary>
     public async Task<SlotScan> ScanAsync(SlotRow slot, CancellationToken cancel)
     {
         ConcurrentQueue<string> empty = [], scanned = [];
@@ -74,7 +83,10 @@ internal sealed partial class StoreDatabases
         return new SlotScan(hasBranches, empty.ToHashSet(), scanned.ToHashSet());
     }
 
-    /// <summary>For a slot that an administrator has accepted, the name is enough.</summary>
+    /// <summary>
+    /// Returns the program's database with this name and the slot's fingerprint. If an administrator has accepted the
+    /// slot, the name is enough.
+    /// </summary>
     private DatabaseDefinition? Named(SlotRow slot, string name) => All.FirstOrDefault(
         one => one.Name == name && (slot.Origin == SlotRow.Accepted || IsAt(one, slot.Resources[name])));
 

@@ -17,7 +17,7 @@ internal sealed partial class StoreDatabases
     private int _waiting;
 
     /// <param name="options">The databases, and the tag of this process.</param>
-    /// <param name="store">The name of the one that holds the store.</param>
+    /// <param name="store">The name of the database that holds the store.</param>
     public StoreDatabases(DatabasesOptions options, string store)
     {
         (_options, Tag) = (options, options.SessionTag!);
@@ -46,15 +46,21 @@ internal sealed partial class StoreDatabases
     /// <summary>The state of <see cref="DirectDatabases"/>.</summary>
     public string Direct => DirectDatabases.Encode(Tag, _isDirect.Where(one => one.Value).Select(one => one.Key));
 
-    /// <summary>True when the program has named the store's database: its tables are then created at once.</summary>
+    /// <summary>
+    /// True if the program has named the store's database. The store's tables are then created at once.
+    /// </summary>
     public bool IsNamed { get; init; } = true;
 
     public TenantDirectory? Tenants => _options.Tenants;
 
     private IEnumerable<DatabaseDefinition> All => Catalog.Definitions;
 
-    /// <summary>The places for a slot's row: those of the program's databases, and of the slot's own tenants.</summary>
-    /// <param name="row">Of a database that was not reached yet, the earlier owner knew more.</param>
+    /// <summary>
+    /// Returns the fingerprints for a slot's row: those of the program's databases, and of the slot's own tenants.
+    /// </summary>
+    /// <param name="row">
+    /// The slot's row. It supplies the earlier owner's fingerprint of a database that was not reached yet.
+    /// </param>
     /// <param name="listed">The databases of the slot's manager; null before it has started.</param>
     public Dictionary<string, string> PlacesFor(SlotRow row, IReadOnlyList<DatabaseDefinition>? listed = null)
     {
@@ -79,9 +85,12 @@ internal sealed partial class StoreDatabases
     /// <summary>Changes the number of transactions that wait for the store.</summary>
     public void AddWaiting(int count) => Interlocked.Add(ref _waiting, count);
 
-    /// <summary>A database that was created again gets the tables by the same rules as the first time.</summary>
-    /// <exception cref="StoreMissingException">Not yet.</exception>
-    /// <exception cref="StoreDeniedException">Not at all.</exception>
+    /// <summary>
+    /// Checks that the store's tables exist, or may be created. A database that was created again gets them by the same
+    /// rules as the first time.
+    /// </summary>
+    /// <exception cref="StoreMissingException">The tables may not be created yet.</exception>
+    /// <exception cref="StoreDeniedException">The tables must not be created in this database.</exception>
     public async Task RequireMayCreateAsync(DbConnection connection, CancellationToken cancel)
     {
         if (IsNamed || await StoreSql.LookAsync(connection, "", cancel).ConfigureAwait(false)
@@ -105,7 +114,7 @@ internal sealed partial class StoreDatabases
     public Task<DbConnection> ConnectToStoreAsync(CancellationToken cancel) =>
         Catalog.Drivers.ConnectAsync(_store, DatabaseDrivers.SessionNameOf(StoreSql.SessionName, Tag), null, cancel);
 
-    /// <summary>The prepared branches of Ccr in all databases that answer.</summary>
+    /// <summary>The prepared branches of Ccr in all databases that respond.</summary>
     public async Task<IReadOnlyList<(string Database, PreparedBranch Branch)>> ScanAsync(CancellationToken cancel)
     {
         await ForgetUnusedTenantsAsync().ConfigureAwait(false);
@@ -151,7 +160,10 @@ internal sealed partial class StoreDatabases
         return Catalog.ForgetTenantsAsync(IsUnused);
     }
 
-    /// <summary>A routine scan reads the database's place only once for each start of its server.</summary>
+    /// <summary>
+    /// Lists Ccr's branches in one database. A routine scan reads the database's fingerprint only once for each start
+    /// of its server.
+    /// </summary>
     private async Task<PreparedBranch[]> ScanAsync(SqlDatabase database, bool isRoutine, CancellationToken cancel)
     {
         IReadOnlyList<PreparedBranch> shown = await database.ScanAsync(cancel).ConfigureAwait(false);

@@ -4,11 +4,14 @@ using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
 
-/// <summary>What a database says about the store. Without facts, it does not exist or does not answer.</summary>
+/// <summary>
+/// The result of querying a database for the store. The facts are null if the database does not exist or does not
+/// respond.
+/// </summary>
 internal sealed record StoreAnswer(
     string Database, StoreFacts? Facts, bool IsMissing = false, string Error = "", bool IsUnreadable = false);
 
-/// <summary>Asks a program's databases whether they have its store, or could have it (ADR 0021).</summary>
+/// <summary>Queries a program's databases to find which have its store, or could have it (ADR 0021).</summary>
 internal sealed class StoreSurvey(DatabasesOptions options, string application)
 {
     private readonly DatabaseDrivers _drivers = options.Catalog.Drivers;
@@ -18,7 +21,9 @@ internal sealed class StoreSurvey(DatabasesOptions options, string application)
     public Task<DbConnection> ConnectAsync(string name, CancellationToken cancel) =>
         _drivers.ConnectAsync(DefinitionOf(name), _session, null, cancel);
 
-    /// <summary>Asks one database, on request after creating the tables in it.</summary>
+    /// <summary>
+    /// Queries one database. If <paramref name="creates"/> is true, it first creates the store's tables there.
+    /// </summary>
     public async Task<StoreAnswer> AskAsync(string name, bool creates, CancellationToken cancel)
     {
         DatabaseKind kind = options.Kinds.Find(options.Databases[name].Kind)!;

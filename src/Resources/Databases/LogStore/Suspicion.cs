@@ -1,12 +1,15 @@
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// What a series of heartbeats has shown of the slots. It only says when to try a takeover: a wrong
-/// suspicion costs retries, and never changes an outcome. A failed heartbeat starts a new series.
+/// The failure detector for slots: what a series of heartbeats has shown. It only determines when to try a takeover. A
+/// wrong suspicion costs retries, and never changes an outcome. A failed heartbeat starts a new series.
 /// </summary>
 internal sealed class Suspicion
 {
-    /// <summary>Heartbeats that must show no change of a row: with a session of its owner, and without one.</summary>
+    /// <summary>
+    /// How many heartbeats must show an unchanged row before its owner is overdue: with a session of the owner, and
+    /// without one.
+    /// </summary>
     public const int SilentLooks = 5, AbsentLooks = 2;
 
     private readonly Dictionary<string, Seen> _seen;
@@ -14,10 +17,12 @@ internal sealed class Suspicion
     private Suspicion(Dictionary<string, Seen> seen, bool isProcessStart) =>
         (_seen, IsProcessStart) = (seen, isProcessStart);
 
-    /// <summary>Before the first heartbeat of a process: owners without a session are taken for dead at once.</summary>
+    /// <summary>
+    /// The series before a process's first heartbeat. Owners without a session count as dead at once.
+    /// </summary>
     public static Suspicion AtStart { get; } = new([], isProcessStart: true);
 
-    /// <summary>After a failure, which may have ended the sessions of living owners too.</summary>
+    /// <summary>The series after a failure, which may have ended the sessions of living owners too.</summary>
     public static Suspicion AfterFailure { get; } = new([], isProcessStart: false);
 
     public IEnumerable<SlotRow> Rows => _seen.Values.Select(one => one.Row);

@@ -9,7 +9,7 @@ namespace Ccr.Resources.Databases;
 
 /// <summary>
 /// A replica's work in its databases, for any store. It ends the sessions of processes that were taken over. It also
-/// scans for branches that no owner looks after: a process that wakes up can prepare one after its slot was freed.
+/// scans for branches that no owner looks after: a process that wakes up can prepare a branch after its slot was freed.
 /// </summary>
 internal sealed class TakeoverWatch(ISlotStore store, StoreDatabases databases, ILogger logger) : IAsyncDisposable
 {
@@ -29,10 +29,10 @@ internal sealed class TakeoverWatch(ISlotStore store, StoreDatabases databases, 
     private Task _running = Task.CompletedTask;
     private long _fastUntilMs, _claimedAtMs;
 
-    /// <summary>Gets the branches whose log is not in the store.</summary>
+    /// <summary>Receives the report of branches whose log is not in the store.</summary>
     public StoreReports? Reports { get; init; }
 
-    /// <summary>Gets each free slot that has a prepared branch, after each scan.</summary>
+    /// <summary>Called after each scan with each free slot that has a prepared branch.</summary>
     public Action<string>? FoundBranch { get; init; }
 
     /// <summary>More work that is due as often as a scan.</summary>
@@ -59,7 +59,10 @@ internal sealed class TakeoverWatch(ISlotStore store, StoreDatabases databases, 
     /// <summary>True when the last scan showed a branch of this free slot.</summary>
     public bool HasBranches(ManagerIdentity slot) => _withBranches.Contains(slot);
 
-    /// <summary>Scans now. After a fence this process may have left branches, so it scans often for a while.</summary>
+    /// <summary>
+    /// Scans now, because this process has claimed a slot. A repeated claim follows a fence, after which this process
+    /// may have left branches. So the scans are frequent for a while.
+    /// </summary>
     public void Claimed()
     {
         Volatile.Write(ref _fastUntilMs, HasClaimed ? databases.Time.NowMs() + FastForMs : 0);
@@ -119,7 +122,8 @@ internal sealed class TakeoverWatch(ISlotStore store, StoreDatabases databases, 
             Array.FindAll(unknown, one => one.Branch.KnownAge >= UnknownAfter);
         _unknown = [.. old.Select(one => one.Branch)];
 
-        // The databases answer in any order, and each other example would be logged again.
+        // The databases respond in any order. The example is chosen by sorting, because each new example is logged
+        // again.
         Reports?.Unknown = old.OrderBy(one => one.Branch.NativeName, StringComparer.Ordinal)
             .ThenBy(one => one.Database, StringComparer.Ordinal).FirstOrDefault() is { Branch: not null } first
             ? new(StoreProblemKind.UnknownBranch, first.Database, Printable.Of(first.Branch.NativeName))

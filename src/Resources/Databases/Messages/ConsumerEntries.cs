@@ -9,7 +9,10 @@ namespace Ccr.Resources.Databases;
 /// </summary>
 internal static class ConsumerEntries
 {
-    /// <summary>The value is in the cause too, because a report is written again when a cause has changed.</summary>
+    /// <summary>
+    /// Returns the entries for a replica's consumers. A reading's value is also in the cause, because a report is
+    /// rewritten when a cause has changed.
+    /// </summary>
     public static IEnumerable<HealthProblem> Of(NodeHealth consumers) => consumers.Problems.Concat(
         consumers.Readings.Select(one => new HealthProblem(one.Name, HealthLevel.Ok, one.Subject, $"{one.Value}", "")
         {

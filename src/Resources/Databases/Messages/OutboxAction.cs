@@ -4,24 +4,27 @@ using Ccr.Protocol.Names;
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// What a row says of its transaction: "[joined ]ID in NODE LOG EPOCH[ WORD]...". A word is one of the constants, or a
-/// hash of the address of a database that the transaction may have used.
+/// The transaction of an outbox row, stored as "[joined ]ID in NODE LOG EPOCH[ WORD]...". A word is one of the
+/// constants, or a hash of the address of a database that the transaction may have used.
 /// </summary>
 /// <param name="Id">The transaction.</param>
 /// <param name="Writer">The manager of the process that has written the row.</param>
-/// <param name="Words">The rest.</param>
+/// <param name="Words">The words after the epoch.</param>
 internal sealed record OutboxAction(AtomicActionId Id, ManagerIdentity Writer, string[] Words)
 {
-    /// <summary>It may include services or tenants. The writer's log then has it until they have confirmed.</summary>
+    /// <summary>
+    /// The transaction may include services or tenants. The writer's log then keeps the transaction until they have
+    /// confirmed.
+    /// </summary>
     public const string InLog = "log";
 
-    /// <summary>It ran while the store was down, so no log says anything about it.</summary>
+    /// <summary>The transaction ran while the store was down, so no log has a record of it.</summary>
     public const string NoLog = "standalone";
 
     /// <summary>Stands for the databases that the program has added at run time.</summary>
     public const string AddedDatabases = "added";
 
-    /// <summary>An operator has said that it needs no proof.</summary>
+    /// <summary>An operator has released the message, so it needs no proof of its commit.</summary>
     public const string Released = "released";
 
     private const string JoinedPrefix = "joined ", Separator = " in ";
@@ -31,7 +34,7 @@ internal sealed record OutboxAction(AtomicActionId Id, ManagerIdentity Writer, s
 
     public IEnumerable<string> Databases => Words.Where(word => word is not (InLog or NoLog or Released));
 
-    /// <summary>Null if the text has another form.</summary>
+    /// <summary>Parses the stored text. Returns null if the text has another form.</summary>
     public static OutboxAction? Parse(string text)
     {
         int start = text.StartsWith(JoinedPrefix, StringComparison.Ordinal) ? JoinedPrefix.Length : 0;

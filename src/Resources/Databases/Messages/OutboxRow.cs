@@ -9,7 +9,7 @@ internal sealed class OutboxRow
     /// <summary>A larger body is only read when its message is about to be sent.</summary>
     private const int InlineBytes = 8 * 1024;
 
-    /// <summary>Within one key, the numbers are in commit order.</summary>
+    /// <summary>The message's number. Within one key, the numbers are in commit order.</summary>
     public long Seq { get; init; }
 
     /// <summary>The number of its transaction's first message.</summary>
@@ -29,25 +29,27 @@ internal sealed class OutboxRow
 
     public bool HasOptions => Headers.StartsWith('[');
 
-    /// <summary>Its destination together with its exchange, once that was needed.</summary>
+    /// <summary>The message's destination together with its exchange. Null until it is first needed.</summary>
     public string? Route { get; set; }
 
     public long BodyBytes { get; init; }
 
     public byte[]? Body { get; set; }
 
-    /// <summary>Its <see cref="OutboxAction"/>; empty once that is known to have committed everywhere.</summary>
+    /// <summary>
+    /// The message's <see cref="OutboxAction"/>. Empty once that transaction is known to have committed everywhere.
+    /// </summary>
     public string Action { get; init; } = "";
 
-    /// <summary>The <see cref="Fingerprint"/> of the database in which it was written.</summary>
+    /// <summary>The <see cref="Fingerprint"/> of the database in which the message was written.</summary>
     public string Origin { get; init; } = "";
 
     public long AgeMs { get; init; }
 
-    /// <summary>How often the broker has rejected it.</summary>
+    /// <summary>How often the broker has rejected the message.</summary>
     public int Attempts { get; init; }
 
-    /// <summary>False until its time of retry, and for a dead letter that has none.</summary>
+    /// <summary>False until the row's retry time, and for a dead letter without a retry time.</summary>
     public bool IsDue { get; init; }
 
     public static string Columns(MessageSql sql) =>
@@ -80,19 +82,19 @@ internal sealed class OutboxRow
 /// <param name="Thrown">The sender's exception. It may stand for an outage, so even a dead letter is retried.</param>
 internal sealed record Rejection(OutboxRow Row, string Why, Exception? Thrown = null)
 {
-    /// <summary>The sender has said "try later", so the message never becomes a dead letter.</summary>
+    /// <summary>The sender has reported a temporary failure, so the message never becomes a dead letter.</summary>
     public bool IsTemporary { get; init; }
 
     /// <summary>The row's count after this attempt.</summary>
     public int Attempts => IsTemporary ? Math.Min(Row.Attempts + 1, OutboxTable.AttemptsMax - 1) : Row.Attempts + 1;
 }
 
-/// <summary>The rows of an application that have one origin, and are all dead letters or all not.</summary>
+/// <summary>The rows of an application that have the same origin and the same dead-letter flag.</summary>
 internal sealed record OutboxGroup(string Origin, bool IsDead, long Count, long OldestAgeMs);
 
 /// <summary>What an outbox holds. Each message is in one of the four numbers.</summary>
 /// <param name="Waiting">Messages that will be sent without an operator.</param>
-/// <param name="OldestAgeMs">The age of the oldest of those.</param>
+/// <param name="OldestAgeMs">The age of the oldest waiting message.</param>
 /// <param name="Dead">Dead letters.</param>
 /// <param name="Held">Messages that were written in another database than this copy.</param>
 /// <param name="Blocked">Messages that have the key of a dead letter or of a held message.</param>

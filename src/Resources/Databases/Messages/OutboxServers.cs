@@ -17,9 +17,10 @@ internal sealed class OutboxServers(OutboxTable outbox, StoreSql store)
 
     /// <summary>
     /// Returns the <see cref="Fingerprint"/> of the connection's database. A copy of the server's files looks like a
-    /// restart. So the server's start takes the place of the machine, and all that locates it is in the address. Two
-    /// origins are then the same if the server has kept running, or has restarted in the same place. If the
-    /// operator has told the server the ID of its volume, that ID is the place.
+    /// restart. So the fingerprint has the server's start time instead of the machine. Its address part has the
+    /// machine, the data directory and the address. Two origins are then the same if the server has kept running, or
+    /// has restarted in the same location. If the operator has declared the ID of the server's volume, that ID is the
+    /// location.
     /// </summary>
     public async Task<string> ReadOriginAsync(DbConnection connection, string[] address, CancellationToken cancel)
     {
@@ -44,7 +45,9 @@ internal sealed class OutboxServers(OutboxTable outbox, StoreSql store)
         connection, $"SELECT origin, beat, successor FROM {_sql.Servers} WHERE {outbox.Own} AND origin <> ''",
         row => new OutboxServer(row.Text(0), row.Number(1), row.Text(2)), cancel);
 
-    /// <summary>Adds the row of an origin, or with the empty one the lock's, unless it exists.</summary>
+    /// <summary>
+    /// Adds the row of an origin, unless it exists. The empty origin adds the row of the sender's lock.
+    /// </summary>
     public async Task AddAsync(DbConnection connection, string origin, CancellationToken cancel)
     {
         // MySQL's INSERT would wait for the process that holds the lock.
@@ -60,7 +63,10 @@ internal sealed class OutboxServers(OutboxTable outbox, StoreSql store)
         }
     }
 
-    /// <summary>Raises an origin's beat to a time. Returns false if the row lacks the last one.</summary>
+    /// <summary>
+    /// Raises an origin's heartbeat to the time <paramref name="next"/>. Returns false if the row lacks the heartbeat
+    /// <paramref name="last"/>.
+    /// </summary>
     public async Task<bool> TryBeatAsync(
         DbConnection connection, string origin, long last, long next, CancellationToken cancel) =>
         await Sql.ExecuteAsync(
@@ -68,7 +74,9 @@ internal sealed class OutboxServers(OutboxTable outbox, StoreSql store)
             $"UPDATE {_sql.Servers} SET beat = GREATEST(beat + 1, {next}) "
             + $"WHERE {outbox.Own} AND origin = '{origin}' AND beat >= {last}", cancel).ConfigureAwait(false) > 0;
 
-    /// <summary>Lets the database with the second origin send the messages of the first.</summary>
+    /// <summary>
+    /// Lets the database with the origin <paramref name="successor"/> send the messages of <paramref name="origin"/>.
+    /// </summary>
     public Task SetSuccessorAsync(DbConnection connection, string origin, string successor, CancellationToken cancel) =>
         MessageSql.NumbersAsync(
             connection, $"UPDATE {_sql.Servers} SET successor = @successor WHERE {outbox.Own} AND origin = @origin",
@@ -78,7 +86,10 @@ internal sealed class OutboxServers(OutboxTable outbox, StoreSql store)
 /// <summary>A row of <see cref="OutboxServers"/>.</summary>
 internal sealed record OutboxServer(string Origin, long Beat, string Successor)
 {
-    /// <summary>True unless the database with the current origin may send a message of this one.</summary>
+    /// <summary>
+    /// True unless the database with the origin <paramref name="current"/> may send a message of
+    /// <paramref name="origin"/>.
+    /// </summary>
     public static bool IsHeld(string origin, string current, IEnumerable<OutboxServer> servers) =>
         origin != current && !Fingerprint.AreSame(origin, current) && !servers.Any(
             one => Fingerprint.AreSame(one.Origin, origin) && Fingerprint.AreSame(one.Successor, current));

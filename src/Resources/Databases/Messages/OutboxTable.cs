@@ -15,7 +15,7 @@ internal sealed class OutboxTable(MessageSql sql, string application)
     /// <summary>The pause after a rejection doubles from one second, so the last attempt is after a minute.</summary>
     public const int AttemptsMax = 7;
 
-    /// <summary>Begins the stored reason of a message that the sender wants to try later.</summary>
+    /// <summary>The prefix of the stored reason for a message that the sender wants to retry later.</summary>
     public const string TryLater = "Try later: ";
 
     private const int ErrorCharsMax = 500;
@@ -36,7 +36,9 @@ internal sealed class OutboxTable(MessageSql sql, string application)
     /// <summary>True for the names of applications, and for origins.</summary>
     public static bool IsPlain(string text) => text.All(c => char.IsAsciiLetterOrDigit(c) || c == '-');
 
-    /// <summary>It is not negative, so that no culture's minus sign gets into a statement.</summary>
+    /// <summary>
+    /// Hashes a key. The hash is never negative, so that no culture's minus sign gets into a statement.
+    /// </summary>
     public long HashOf(string key) => (long)(StableHash.Of64(Encoding.UTF8.GetBytes($"{Application}/{key}")) >> 1);
 
     /// <summary>The highest number of a message, or 0; and the server's time.</summary>
@@ -47,7 +49,7 @@ internal sealed class OutboxTable(MessageSql sql, string application)
 
     /// <summary>
     /// Begins a transaction, takes the sender's lock, and reads the first rows of a range. Returns null, without a
-    /// transaction, if another process keeps the lock. <see cref="EndPageAsync"/> has to follow otherwise.
+    /// transaction, if another process keeps the lock. <see cref="EndPageAsync"/> has to follow any other result.
     /// </summary>
     /// <exception cref="InvalidDataException">The lock's row was deleted.</exception>
     public async Task<List<OutboxRow>?> BeginPageAsync(
@@ -70,7 +72,7 @@ internal sealed class OutboxTable(MessageSql sql, string application)
         }
     }
 
-    /// <summary>Those of the keys that have a message in this range of numbers.</summary>
+    /// <summary>Returns the keys among <paramref name="keys"/> that have a message in this range of numbers.</summary>
     public async Task<HashSet<long>> KeysBetweenAsync(
         DbConnection connection, HashSet<long> keys, long first, long last, CancellationToken cancel) =>
         keys.Count == 0 || first > last ? []
@@ -161,7 +163,7 @@ internal sealed class OutboxTable(MessageSql sql, string application)
         return new OutboxCounts(waiting, Math.Max(0, ageMs), dead, held, Math.Max(0, count - waiting));
     }
 
-    /// <summary>A condition that is false for an empty list.</summary>
+    /// <summary>Returns the SQL condition that a row has one of these origins. It is false for an empty list.</summary>
     public static string HasOrigin(IEnumerable<string> origins) =>
         $"(origin IN ('{string.Join("', '", origins.Where(IsPlain).Append("none"))}'))";
 

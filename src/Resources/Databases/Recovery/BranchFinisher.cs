@@ -4,30 +4,35 @@ using Ccr.Resources.Xa;
 namespace Ccr.Resources.Databases;
 
 /// <summary>A branch that recovery has found prepared.</summary>
-/// <param name="Names">Its names in the database. Only a branch of assisted mode has several.</param>
-/// <param name="DecideAsync">Returns whether it commits, or null and the reason why that cannot be told now.</param>
-/// <param name="Report">Gets the result. Several branches may report at the same time.</param>
+/// <param name="Names">The branch's names in the database. Only a branch of assisted mode has several.</param>
+/// <param name="DecideAsync">
+/// Returns whether the branch commits, or null and the reason why the outcome is unknown now.
+/// </param>
+/// <param name="Report">Called with the result. Several branches may report at the same time.</param>
 internal sealed record UnfinishedBranch(
     IReadOnlyList<string> Names,
     Func<CancellationToken, Task<(bool? Commits, string WhyNot)>> DecideAsync,
     Action<FinishResult> Report)
 {
-    /// <summary>The session that has prepared it; 0 if that is unknown.</summary>
+    /// <summary>The session that has prepared the branch, or 0 if it is unknown.</summary>
     public int Session { get; init; }
 }
 
 /// <param name="Commits">The decision. Null if the branch was not touched.</param>
-/// <param name="Ended">How many of its names the database has confirmed as ended.</param>
-/// <param name="WhyNot">Null unless the decision or the result is unknown.</param>
+/// <param name="Ended">How many of the branch's names the database has confirmed as ended.</param>
+/// <param name="WhyNot">Why the decision or the result is unknown, or null if both are known.</param>
 internal sealed record FinishResult(bool? Commits, int Ended, string? WhyNot);
 
 /// <summary>
-/// Commits or rolls back prepared branches. It touches none without a final decision, and counts one as ended only by
-/// the database's confirmation. Whether a missing branch was ended by somebody else is left to the next scan.
+/// Commits or rolls back prepared branches. It touches no branch without a final decision. A branch counts as ended
+/// only when the database confirms that. The next scan shows whether somebody else has ended a missing branch.
 /// </summary>
 internal static class BranchFinisher
 {
-    /// <summary>Returns the branches that their owners' sessions still hold, as only MySQL and MariaDB do.</summary>
+    /// <summary>
+    /// Finishes the branches, and returns those that their owners' sessions still hold. Only sessions of MySQL and
+    /// MariaDB hold prepared branches.
+    /// </summary>
     public static async Task<UnfinishedBranch[]> FinishAsync(
         IDatabase database, IEnumerable<UnfinishedBranch> branches, CancellationToken stop)
     {
@@ -72,7 +77,10 @@ internal static class BranchFinisher
         }
     }
 
-    /// <summary>These servers report a held branch as missing. So a session is ended only after another scan.</summary>
+    /// <summary>
+    /// Ends the sessions that hold branches. MySQL and MariaDB report a held branch as missing, so a session is ended
+    /// only if another scan still lists its branch.
+    /// </summary>
     private static async Task<UnfinishedBranch[]> EndOwnersAsync(
         IDatabase database, IEnumerable<UnfinishedBranch> missing, CancellationToken cancel)
     {

@@ -8,24 +8,31 @@ internal interface IDatabaseSlot
     /// <summary>The log is that of a lost node, and the connection strings are this node's (ADR 0027).</summary>
     bool IsOfOtherNode => false;
 
-    /// <summary>ccrctl can leave a <see cref="StoredOrder"/> in its state.</summary>
+    /// <summary>ccrctl can leave a <see cref="StoredOrder"/> in the slot's state.</summary>
     bool TakesOrders => false;
 
-    /// <summary>The log is that of a program with other databases. This one leaves their list as it is.</summary>
+    /// <summary>
+    /// The log belongs to a program with other databases. This program leaves the log's list of databases unchanged.
+    /// </summary>
     bool IsOfOtherProgram => false;
 
-    /// <summary>The slot was just taken from its owner. The store reports a missing database afterwards.</summary>
+    /// <summary>The slot was just taken from its owner. A missing database is reported later, by the store.</summary>
     bool IsFirstLook => false;
 
     /// <summary>Follows a database's timeline through the failovers that are known to have lost nothing.</summary>
-    /// <returns>The last such timeline, and whether the store has yet to notice a failover from that one.</returns>
+    /// <returns>
+    /// The last timeline reached that way, and whether the store has yet to notice a failover from that timeline.
+    /// </returns>
     (long Timeline, bool MayChange) FollowFailovers(DatabaseRegistry registry, string database, long timeline) =>
         (timeline, false);
 
-    /// <summary>True for a database on the store's server, if the store's failovers are declared.</summary>
+    /// <summary>True for a database on the store's server, if the store's failovers are declared lossless.</summary>
     bool IsDeclaredLossless(DatabaseRegistry registry, string database) => false;
 
-    /// <summary>Directories are implemented in a project that knows no databases, so they are adapted here.</summary>
+    /// <summary>
+    /// Returns the manager's slot. A log directory is adapted here, because the project that implements it knows no
+    /// databases.
+    /// </summary>
     static IDatabaseSlot Of(ManagerSurroundings manager) => manager.Home as IDatabaseSlot ?? new InDirectory(manager);
 
     /// <exception cref="IOException">The list cannot be read.</exception>

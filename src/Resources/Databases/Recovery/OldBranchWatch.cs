@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// Warns once of each branch of another log that stays prepared in one database. A young one is normal: replicas and
-/// other nodes commit in the same database.
+/// Warns once about each branch of another log that stays prepared in one database. A young branch is normal, because
+/// replicas and other nodes commit in the same database.
 /// </summary>
 internal sealed class OldBranchWatch(string database, ManagerIdentity self, ILogger logger)
 {
@@ -22,7 +22,7 @@ internal sealed class OldBranchWatch(string database, ManagerIdentity self, ILog
     /// <summary>The last scan showed a branch of Ccr that has been prepared for more than a moment.</summary>
     public bool HasLasting { get; private set; }
 
-    /// <summary>Takes the result of a scan, and returns Ccr's branches in it.</summary>
+    /// <summary>Processes the result of a scan, and returns Ccr's branches in it.</summary>
     public List<AgedBranch> Look(IReadOnlyList<PreparedBranch> shown)
     {
         List<AgedBranch> all = [.. shown.Where(one => one.IsHere && (!one.IsForeign || one.IsOfNewerRelease))

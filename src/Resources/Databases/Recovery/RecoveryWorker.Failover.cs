@@ -19,7 +19,10 @@ internal sealed partial class RecoveryWorker
     private bool IsDeclared => parts.Options.IsDeclaredLossless(Watched!.Name)
         || Slot?.IsDeclaredLossless(parts.Registry, name) == true;
 
-    /// <summary>A branch begins. A failover can leave it in doubt, so the last look has to be recent.</summary>
+    /// <summary>
+    /// Called when a branch begins. A failover can leave the branch in doubt, so the last reading of the server has to
+    /// be recent.
+    /// </summary>
     public void Used()
     {
         if (Watched is { Failovers.Replicated: not null } sql)
@@ -33,7 +36,9 @@ internal sealed partial class RecoveryWorker
         }
     }
 
-    /// <summary>Follows a scan, or a call of <see cref="Used"/>.</summary>
+    /// <summary>
+    /// Reads the server's state if a reading is due. Runs after a scan, or after a call of <see cref="Used"/>.
+    /// </summary>
     private async Task LookIfDueAsync(CancellationToken stop)
     {
         try
@@ -71,7 +76,10 @@ internal sealed partial class RecoveryWorker
         }
     }
 
-    /// <summary>Its transaction ID is valid on a new timeline if the failover has lost nothing.</summary>
+    /// <summary>
+    /// Determines the outcome of a branch that is missing after a failover. The branch's transaction ID is valid on a
+    /// new timeline if the failover has lost nothing.
+    /// </summary>
     private async Task<TransactionFate> ResolveDoubtAsync(PendingOrder order, CancellationToken stop)
     {
         (long timeline, bool mayChange) =

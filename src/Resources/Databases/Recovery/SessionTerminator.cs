@@ -7,7 +7,7 @@ namespace Ccr.Resources.Databases;
 /// <summary>
 /// Ends the open transactions of processes that are dead, frozen or cut off, so that their locks end. A wrong suspicion
 /// costs the process a retry, and changes no outcome: a prepared branch outlives its session. Each database is handled
-/// by itself, and is tried until it answers.
+/// separately, and is retried until it responds.
 /// </summary>
 internal sealed class SessionTerminator(DatabaseCatalog catalog, ILogger logger, CancellationToken stop)
 {
@@ -38,12 +38,12 @@ internal sealed class SessionTerminator(DatabaseCatalog catalog, ILogger logger,
     }
 
     /// <summary>
-    /// Finds the processes that have stopped during an outage of the store, when no heartbeat shows that. Each of them
-    /// polls all databases then, and leaves an idle session behind. It takes two calls, because all sessions look idle
-    /// when a server has hung.
+    /// Ends the transactions of processes that have stopped during an outage of the store, when there are no
+    /// heartbeats. During an outage each process polls all databases, so a stopped process leaves an idle session
+    /// behind. A process must look idle in two calls, because all sessions look idle after a server has hung.
     /// </summary>
-    /// <param name="database">It has just been scanned.</param>
-    /// <param name="isPolling">This process polls it.</param>
+    /// <param name="database">A database that has just been scanned.</param>
+    /// <param name="isPolling">True if this process polls the database.</param>
     /// <param name="cancel">Ends the wait.</param>
     public async Task EndSilentAsync(SqlDatabase database, bool isPolling, CancellationToken cancel)
     {

@@ -5,8 +5,8 @@ using Ccr.Resources.Xa;
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// A database's decisions about standalone transactions (ADR 0031). No log says whether a missing decision was lost, so
-/// it counts as a rollback only while the database has the origin that the branch's name has.
+/// A database's decisions about transactions without the log (ADR 0031). No log shows whether a missing decision was
+/// lost. So a missing decision counts as a rollback only while the database still has the origin in the branch's name.
 /// </summary>
 internal sealed class StandaloneDecisions(SqlDatabase sql)
 {
@@ -14,14 +14,17 @@ internal sealed class StandaloneDecisions(SqlDatabase sql)
 
     public SqlDatabase Database => sql;
 
-    /// <summary>Returns where its prepared branches are, and where its decisions are.</summary>
+    /// <summary>Returns the origin of the database's prepared branches, and the origin of its decisions.</summary>
     public Task<(ServerOrigin Place, ServerOrigin Origin)> ReadOriginAsync(CancellationToken cancel) =>
         sql.UseAsync(connection => OriginAsync(connection, cancel), cancel);
 
-    /// <summary>Asks a decider. Null: it has no commit, and may be a copy that has lost one.</summary>
-    /// <param name="log">The standalone identity of the transaction.</param>
+    /// <summary>
+    /// Gets the outcome from the decider. Returns null if the decider has no commit, and may be a copy that has lost
+    /// the commit.
+    /// </summary>
+    /// <param name="log">The identity under which the transaction ran without the log.</param>
     /// <param name="action">The key of the decision.</param>
-    /// <param name="origin">That of the decider when the transaction began.</param>
+    /// <param name="origin">The decider's origin when the transaction began.</param>
     /// <param name="cancel">Ends the wait.</param>
     public Task<bool?> SettleAsync(LogIdentity log, Guid action, ServerOrigin origin, CancellationToken cancel)
     {

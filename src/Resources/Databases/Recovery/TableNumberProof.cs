@@ -10,8 +10,8 @@ namespace Ccr.Resources.Databases;
 /// <summary>
 /// A second proof that a MariaDB decision table is not a restored one (ADR 0031). The origin has the table's creation
 /// time, which a chmod of its file changes. InnoDB's number for the table survives that, but not the restore of a dump.
-/// Each standalone identity stores that number in one row, so an older backup has no proof. The key has 48 bits of a
-/// hash of the format's version, and 48 bits of the identity.
+/// Each identity for transactions without the log stores that number in one row, so an older backup has no proof. The
+/// key has 48 bits of a hash of the format's version, and 48 bits of the identity.
 /// </summary>
 internal sealed class TableNumberProof(StandaloneSql sql, ulong logHash)
 {
@@ -28,10 +28,13 @@ internal sealed class TableNumberProof(StandaloneSql sql, ulong logHash)
         }
     }
 
-    /// <summary>A condition that selects its row.</summary>
+    /// <summary>A condition that selects the proof's row.</summary>
     public string Row => $"action = '{Key}'";
 
-    /// <summary>The statement that stores it. Null on other servers, and without the privilege PROCESS.</summary>
+    /// <summary>
+    /// Returns the statement that stores the proof. Null on other servers than MariaDB, and without the privilege
+    /// PROCESS.
+    /// </summary>
     public async Task<string?> InsertOfAsync(DbConnection connection, ServerOrigin origin, CancellationToken cancel) =>
         await ValueAsync(connection, origin, cancel).ConfigureAwait(false) is { } value
             ? string.Format(CultureInfo.InvariantCulture, sql.Insert, Key, value)

@@ -14,7 +14,10 @@ namespace Ccr.Resources.Databases;
 /// </summary>
 internal sealed partial class CoordinatorSigns(SnapshotSetup setup)
 {
-    /// <summary>A tag that names no other application may be that of a replica which starts or stops.</summary>
+    /// <summary>
+    /// How long a session counts as a sign if it names no other application. Its tag may belong to a replica that is
+    /// starting or stopping.
+    /// </summary>
     private const int UnnamedKeptMs = 5_000;
 
     private readonly Dictionary<(DatabaseDefinition Database, string Source), Sign> _signs = [];
@@ -32,7 +35,9 @@ internal sealed partial class CoordinatorSigns(SnapshotSetup setup)
             : _signs.FirstOrDefault(one => read.Any(database => database.Definition == one.Key.Database)).Value?.Text;
     }
 
-    /// <summary>Standalone branches are left out, because a paused table decides them.</summary>
+    /// <summary>
+    /// Records a branch that is a sign. Branches without the log are left out, because a paused table decides them.
+    /// </summary>
     public void Note(PausedDatabase database, PreparedBranch branch, FrozenLogs logs)
     {
         if (branch.IsForeign ? !(branch.Age?.TotalMilliseconds > OtherCoordinators.KeptMs)
@@ -76,9 +81,9 @@ internal sealed partial class CoordinatorSigns(SnapshotSetup setup)
     }
 
     /// <summary>
-    /// Returns the log of each recent commit that is not a paused log's. A commit's key begins with its log. The key
-    /// of a row of <see cref="DatabaseLists"/> has the log of a standalone transaction in the next six bytes. The
-    /// ranges between the paused logs keep the query from reading the application's own decisions.
+    /// Returns the log of each recent commit that is not a paused log's. A commit's key begins with its log. The key of
+    /// a row of <see cref="DatabaseLists"/> has the log identity of a transaction without the log in the next six
+    /// bytes. The ranges between the paused logs keep the query from reading the application's own decisions.
     /// </summary>
     private static string OtherDecisions(SnapshotSql sql, FrozenLogs logs)
     {
@@ -109,8 +114,8 @@ internal sealed partial class CoordinatorSigns(SnapshotSetup setup)
     }
 
     /// <summary>
-    /// Only a manager with a directory log has no tag. A pooler keeps the name of a replica that has stopped, so an
-    /// idle session counts only if it names another application.
+    /// Records a session that is a sign. Only a manager with a directory log has no tag. A pooler keeps the name of a
+    /// replica that has stopped, so an idle session counts only if it names another application.
     /// </summary>
     private void NoteSession(PausedDatabase database, string name, bool hasWorked, FrozenLogs logs)
     {

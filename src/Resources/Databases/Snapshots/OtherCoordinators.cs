@@ -21,7 +21,10 @@ internal sealed class OtherCoordinators(TimeProvider time)
         OutcomeTable.MayDecide(branch.DecidedAt) ? "a one-phase database decides its transactions"
         : $"the log of {branch.Managed?.Manager.Node.Value ?? "its application"} is in none of the reader's databases";
 
-    /// <summary>Standalone branches are left out, because they end with the outage of the store.</summary>
+    /// <summary>
+    /// Records a branch of another coordinator. Branches without the log are left out, because they end with the
+    /// store's outage.
+    /// </summary>
     public void Note(DatabaseDefinition database, PreparedBranch branch)
     {
         if (FrozenLogs.LogOf(branch) is { } log && branch.Managed?.DeciderOrigin is null)
@@ -30,7 +33,10 @@ internal sealed class OtherCoordinators(TimeProvider time)
         }
     }
 
-    /// <summary>Returns null unless one of them has recently had branches in two of the databases.</summary>
+    /// <summary>
+    /// Returns why a snapshot is impossible, if another coordinator has recently had branches in two of the databases.
+    /// Otherwise returns null.
+    /// </summary>
     public string? WhyImpossible(DatabaseDefinition[] databases, FrozenLogs logs)
     {
         _seen.Where(one => time.NowMs() - one.Value.AtMs > KeptMs || !logs.IsUncontrolled(one.Value.Branch)).ToList()

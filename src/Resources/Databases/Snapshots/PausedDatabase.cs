@@ -7,7 +7,7 @@ namespace Ccr.Resources.Databases;
 
 /// <summary>
 /// One database during the pauses of a <see cref="SnapshotBarrier"/>. One session holds the locks, and another runs the
-/// queries. So the first is idle throughout a pause, and the server's idle timeout limits the whole pause.
+/// queries. So the locking session is idle throughout a pause, and the server's idle timeout limits the whole pause.
 /// </summary>
 internal sealed class PausedDatabase(DatabaseDefinition definition, SnapshotSetup setup)
 {
@@ -32,10 +32,13 @@ internal sealed class PausedDatabase(DatabaseDefinition definition, SnapshotSetu
     /// <summary>All processes lock their databases in the order of this text.</summary>
     public string Identity => _facts!.Identity;
 
-    /// <summary>Its <see cref="Fingerprint"/>, without an address.</summary>
+    /// <summary>The database's <see cref="Fingerprint"/>, without an address.</summary>
     public string Place => field ??= _facts!.PlaceAt(address: "");
 
-    /// <summary>It then needs new sessions. MySQL's do not see a later GRANT, for example.</summary>
+    /// <summary>
+    /// True after an error, which means that the database needs new sessions. For example, an open MySQL session does
+    /// not see a later GRANT.
+    /// </summary>
     public bool HasFailed { get; private set; }
 
     public CommitWatch Watch => field ??= Statements.NewWatch();
@@ -48,7 +51,9 @@ internal sealed class PausedDatabase(DatabaseDefinition definition, SnapshotSetu
 
     private StoreSql Store => _kind.Store!;
 
-    /// <summary>Heartbeats must continue, so the slots are never locked.</summary>
+    /// <summary>
+    /// The tables that a pause locks. The table of slots is never locked, because heartbeats must continue.
+    /// </summary>
     private string[] Locked => [.. _tables.Where(table => table != Store.Slots)];
 
     /// <summary>Opens the sessions, and finds the tables. A pooler has no session left once writers wait.</summary>
@@ -83,7 +88,7 @@ internal sealed class PausedDatabase(DatabaseDefinition definition, SnapshotSetu
 
     public Task LockDecisionsAsync(CancellationToken cancel) => LockAsync(Locked.Where(one => !IsOutbox(one)), cancel);
 
-    /// <summary>Its success proves that the locks were held until now.</summary>
+    /// <summary>Releases the locks. Success proves that the locks were held until now.</summary>
     public Task UnlockAsync(CancellationToken cancel) =>
         Locked.Length == 0 ? Task.CompletedTask : ExecuteAsync(_locks!, Statements.Unlock, cancel);
 
@@ -98,14 +103,16 @@ internal sealed class PausedDatabase(DatabaseDefinition definition, SnapshotSetu
     /// <summary>Ends the transaction of the queries, and with it the exported snapshot.</summary>
     public Task EndSnapshotAsync(CancellationToken cancel) => ExecuteAsync(_queries!, "ROLLBACK", cancel);
 
-    /// <summary>Gives away the session of the queries, with its open transaction. Only closing may follow.</summary>
+    /// <summary>
+    /// Hands the query session and its open transaction to the caller. Afterwards this object may only be closed.
+    /// </summary>
     public SerialSession DetachQueries() => Interlocked.Exchange(ref _queries, null)!;
 
-    /// <summary>Uses the session of the queries.</summary>
+    /// <summary>Runs a query in the query session.</summary>
     public Task<T> AskAsync<T>(Func<DbConnection, Task<T>> ask, CancellationToken cancel) =>
         RunAsync(_queries!, ask, cancel);
 
-    /// <summary>A table that was created during the pause was not locked.</summary>
+    /// <summary>Fails if one of Ccr's tables was created during the pause, because that table was not locked.</summary>
     public async Task RequireSameTablesAsync(CancellationToken cancel)
     {
         string[] missing = [.. _wanted.Except(_tables)];
@@ -131,7 +138,9 @@ internal sealed class PausedDatabase(DatabaseDefinition definition, SnapshotSetu
     public async Task<PreparedBranch[]> ScanAsync(CancellationToken cancel) =>
         [.. (await AskAsync(c => _kind.Dialect.ScanAsync(c), cancel).ConfigureAwait(false)).Where(one => one.IsHere)];
 
-    /// <summary>Those of the transactions that this database has decided to commit.</summary>
+    /// <summary>
+    /// Returns the transactions among <paramref name="actions"/> that this database has decided to commit.
+    /// </summary>
     public Task<List<Guid>> CommittedAsync(Guid[] actions, CancellationToken cancel) => RowsAsync(
         actions.Length > 0 && HasDecisions,
         $"SELECT concat(action, '') FROM {Statements.Decisions} WHERE committed "

@@ -1,6 +1,8 @@
 namespace Ccr.Resources.Databases;
 
-/// <summary>One attempt of a <see cref="SnapshotReader"/>. The reader runs each step when it is asked.</summary>
+/// <summary>
+/// One attempt of a <see cref="SnapshotReader"/>. The reader runs each step when the barrier requests it.
+/// </summary>
 internal sealed class QueuedReader
 {
     private readonly Step _opening = new(), _taking = new();
@@ -21,10 +23,13 @@ internal sealed class QueuedReader
     /// <summary>Completes when the reader needs the exported snapshots no more.</summary>
     public Task Done => _done.Task;
 
-    /// <summary>The exported snapshots are about to end.</summary>
+    /// <summary>Records that the exported snapshots are about to end.</summary>
     public void Expire() => _hasExpired = true;
 
-    /// <summary>Returns false if the reader got its connections too late. It keeps them for its next attempt.</summary>
+    /// <summary>
+    /// Runs the attempt. Returns false if the reader got its connections too late. The reader then keeps them for its
+    /// next attempt.
+    /// </summary>
     public async Task<bool> RunAsync(CancellationToken cancel)
     {
         try

@@ -22,7 +22,10 @@ internal sealed class SerialSession(DbConnection connection)
         }
     }
 
-    /// <summary>Closes the socket first, so that a server that hangs cannot delay it.</summary>
+    /// <summary>
+    /// Closes the connection. If a statement is running, the socket is closed first, so that a hanging server cannot
+    /// delay the close.
+    /// </summary>
     public Task CloseAsync()
     {
         if (!_last.IsCompleted)

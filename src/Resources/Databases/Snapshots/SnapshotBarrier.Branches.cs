@@ -16,7 +16,7 @@ internal sealed partial class SnapshotBarrier
             ? $"which cannot be paused: {OtherCoordinators.Describe(branch)}. {OtherCoordinators.Advice}"
             : "whose transaction may have committed elsewhere. Recovery has to finish it first.");
 
-    /// <summary>Returns the branches that may be half of a committed transaction, and have not ended in time.</summary>
+    /// <summary>Returns the branches that may be part of a committed transaction, and have not ended in time.</summary>
     private async Task<Dictionary<PausedDatabase, PreparedBranch[]>> WaitForBranchesAsync(
         PausedDatabase[] all, SnapshotRequest[] requests, FrozenLogs logs, CancellationToken cancel)
     {

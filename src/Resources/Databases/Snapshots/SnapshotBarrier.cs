@@ -10,7 +10,7 @@ namespace Ccr.Resources.Databases;
 /// </summary>
 internal sealed partial class SnapshotBarrier(SnapshotSetup setup)
 {
-    /// <summary>After a pause, no process may begin the next one for so many times its length.</summary>
+    /// <summary>After a pause, no process may begin the next pause for this multiple of its length.</summary>
     private const int RestFactor = 3;
 
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(1), StepMax = TimeSpan.FromSeconds(10);
@@ -20,10 +20,10 @@ internal sealed partial class SnapshotBarrier(SnapshotSetup setup)
     private readonly CoordinatorSigns _signs = new(setup);
     private volatile HashSet<DatabaseDefinition> _connected = [];
 
-    /// <summary>Gets the length of each pause.</summary>
+    /// <summary>Called with the length of each pause.</summary>
     public Action<TimeSpan>? Paused { get; set; }
 
-    /// <summary>True if it has no working session there. Any thread may ask.</summary>
+    /// <summary>True if the barrier has no working session in this database. Any thread may call it.</summary>
     public bool Lacks(DatabaseDefinition database) => !_connected.Contains(database);
 
     /// <summary>
@@ -66,7 +66,7 @@ internal sealed partial class SnapshotBarrier(SnapshotSetup setup)
             await CloseAsync().ConfigureAwait(false);
         }
 
-        // Autovacuum skips a table that is locked.
+        // Gives autovacuum time to run, because it skips a table that is locked.
         await Task.Delay(pause, setup.Time, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
@@ -82,7 +82,9 @@ internal sealed partial class SnapshotBarrier(SnapshotSetup setup)
     /// <summary>Closes the connections. The next attempt opens them again.</summary>
     public Task CloseAsync() => CloseAsync([.. _databases.Keys]);
 
-    /// <summary>A snapshot of one database cannot be torn.</summary>
+    /// <summary>
+    /// Returns the open requests whose snapshots could be inconsistent. A snapshot of one database cannot be.
+    /// </summary>
     private static SnapshotRequest[] Tearable(SnapshotRequest[] requests) =>
         Array.FindAll(requests, one => one.IsOpen && one.Databases.Length > 1);
 
@@ -168,14 +170,15 @@ internal sealed partial class SnapshotBarrier(SnapshotSetup setup)
 
     private async Task<FrozenLogs> TakeAsync(PausedDatabase[] all, SnapshotRequest[] requests, CancellationToken cancel)
     {
-        // A transaction that has added a message still has to decide.
+        // The outboxes are locked first, because a transaction that has added a message still has to write its
+        // decision.
         await Task.WhenAll(all.Select(one => one.LockOutboxAsync(cancel))).ConfigureAwait(false);
         await Task.WhenAll(all.Select(one => one.LockDecisionsAsync(cancel))).ConfigureAwait(false);
         FrozenLogs logs = await FrozenLogs.ReadAsync(all, cancel).ConfigureAwait(false);
         await RejectImpossibleAsync(requests, logs, cancel).ConfigureAwait(false);
         RejectUnfinished(requests, await WaitForBranchesAsync(all, requests, logs, cancel).ConfigureAwait(false), logs);
 
-        // A branch that commits outside a watch is prepared at the scan next to it.
+        // A branch that commits before or after the watch's readings is still prepared at the adjacent scan.
         PausedDatabase[] watched = [.. Watched(requests).Where(one => one.Watch.NeedsPause)];
         await Task.WhenAll(watched.Select(one => one.WatchAsync(one.Watch.BeginAsync, cancel))).ConfigureAwait(false);
         await RejectUncontrolledAsync(requests, watched is [] ? [] : ReadBy(requests), logs, cancel)
@@ -198,7 +201,10 @@ internal sealed partial class SnapshotBarrier(SnapshotSetup setup)
 
     private string? SignFor(SnapshotRequest request, FrozenLogs logs) => _signs.In(DatabasesOf(request), logs);
 
-    /// <summary>A transaction that a snapshot splits has been active in two of its databases.</summary>
+    /// <summary>
+    /// Rejects each request for which another program may have been active in two databases. A snapshot can split only
+    /// such a transaction.
+    /// </summary>
     private void RejectSuspected(SnapshotRequest[] requests, FrozenLogs logs)
     {
         foreach (SnapshotRequest request in Tearable(requests))

@@ -9,7 +9,9 @@ namespace Ccr.Resources.Databases;
 /// <summary>The readers of a process. All that are waiting when an attempt begins share its pause.</summary>
 internal sealed class SnapshotQueue : IAsyncDisposable
 {
-    /// <summary>DROP DATABASE waits longer than that for other sessions.</summary>
+    /// <summary>
+    /// How long idle connections stay open. DROP DATABASE waits longer than this for other sessions to end.
+    /// </summary>
     private static readonly TimeSpan ConnectionsKept = TimeSpan.FromSeconds(2);
 
     /// <summary>How long the next pause waits for readers whose pool has no free connection yet.</summary>
@@ -55,7 +57,10 @@ internal sealed class SnapshotQueue : IAsyncDisposable
         _stopping.Dispose();
     }
 
-    /// <summary>A tenant that does not answer must fail only its own readers, and not a shared pause.</summary>
+    /// <summary>
+    /// Tests the connection to a tenant before the pause. A tenant that does not respond must fail only its own
+    /// readers, and not a shared pause.
+    /// </summary>
     private async Task ProbeAsync(DatabaseDefinition database)
     {
         try

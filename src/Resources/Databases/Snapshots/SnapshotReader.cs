@@ -4,7 +4,7 @@ namespace Ccr.Resources.Databases;
 /// The steps of one reader in a <see cref="SnapshotQueue"/>. They run in the reader's own context, and may be repeated.
 /// A database that exports its snapshot needs the reader's connection only after the pause.
 /// </summary>
-/// <param name="Databases">The databases that it reads.</param>
+/// <param name="Databases">The databases that the reader reads.</param>
 internal sealed record SnapshotReader(DatabaseDefinition[] Databases)
 {
     /// <inheritdoc cref="SnapshotRequest.NeedsQuiet"/>
@@ -22,6 +22,9 @@ internal sealed record SnapshotReader(DatabaseDefinition[] Databases)
     /// <summary>Opens the other connections, after the pause.</summary>
     public Func<Task>? OpenOthers { get; init; }
 
-    /// <summary>Gets the ID of each database's exported snapshot, or null, and imports those.</summary>
+    /// <summary>
+    /// Imports the exported snapshots. It receives the snapshot ID of each database, or null for a database without
+    /// one.
+    /// </summary>
     public Func<string?[], Task>? Import { get; init; }
 }

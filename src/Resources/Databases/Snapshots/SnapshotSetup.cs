@@ -11,10 +11,10 @@ internal sealed record SnapshotSetup(
     DatabaseKinds Kinds, TimeProvider Time, Func<IEnumerable<DatabaseDefinition>> Deciders,
     Func<DatabaseDefinition, CancellationToken, Task<DbConnection>> ConnectAsync)
 {
-    /// <summary>That of this process's sessions. It need not own a slot yet.</summary>
+    /// <summary>The tag of this process's sessions. The process need not own a slot yet.</summary>
     public string Tag { get; init; } = "";
 
-    /// <summary>True for the slots whose databases have the same names as these.</summary>
+    /// <summary>True for a slot whose databases have the same names as this application's.</summary>
     public Func<SlotRow, bool> IsOwn { get; init; } = static _ => true;
 
     /// <summary>True for the name of a tenant, or of another database that never decides.</summary>

@@ -12,7 +12,7 @@ namespace Ccr.Resources.Databases;
 /// </content>
 internal sealed partial class DatabaseRegistry
 {
-    /// <exception cref="IOException">It cannot be read.</exception>
+    /// <exception cref="IOException">The stored registry cannot be read.</exception>
     public static DatabaseRegistry OpenInCluster(
         INodeState state, string? file, bool isAdopted, DatabasesOptions options)
     {
@@ -75,7 +75,10 @@ internal sealed partial class DatabaseRegistry
         return [.. options.Definitions, .. options.Added.All, .. file is null ? [] : Open(file).All];
     }
 
-    /// <summary>The driver is never taken from etcd: that would load code.</summary>
+    /// <summary>
+    /// Finds this process's own definition of a stored database. The driver is never taken from etcd, because that
+    /// would load code.
+    /// </summary>
     private static DatabaseDefinition Resolve(
         DatabaseDefinition stored, DatabaseDefinition[] own, string? file, DatabasesOptions options) =>
         own.OrderBy(one => one.Name != stored.Name)
@@ -84,7 +87,10 @@ internal sealed partial class DatabaseRegistry
             ? found with { Name = stored.Name }
             : new DatabaseDefinition(stored.Name, stored.Kind, "", "", "");
 
-    /// <summary>At a node, a local address includes the machine. For replicas it is usually a sidecar.</summary>
+    /// <summary>
+    /// Returns a database's address for etcd. At a node, a local address includes the machine's name. For replicas it
+    /// does not, because a local address is usually a sidecar there.
+    /// </summary>
     private static string AddressOf(DatabaseDefinition database, string? file, DatabasesOptions options)
     {
         try
@@ -97,7 +103,7 @@ internal sealed partial class DatabaseRegistry
         }
         catch (Exception e) when (e is ArgumentException or KeyNotFoundException)
         {
-            // It has a driver of its own, so only the same program or the same node knows it.
+            // The database has a custom driver, so only the same program or the same node can identify it.
             return file is null ? database.Name : $"{database.Name} of {file} on {Dns.GetHostName()}";
         }
     }

@@ -10,11 +10,11 @@ internal sealed partial class DatabaseRegistry
 
     private Action<Content>? _saveShared;
 
-    /// <summary>Reads it, for a program that has all of its databases.</summary>
+    /// <summary>Reads a slot's registry, for a program that has all of the slot's databases.</summary>
     /// <param name="state">The slot.</param>
     /// <param name="options">The program's databases.</param>
-    /// <param name="listed">Gets the databases now, and before each write.</param>
-    /// <exception cref="IOException">It cannot be read.</exception>
+    /// <param name="listed">Called with the registry's databases now, and before each write.</param>
+    /// <exception cref="IOException">The stored registry cannot be read.</exception>
     public static DatabaseRegistry Open(
         INodeState state, DatabasesOptions options, Action<IReadOnlyList<DatabaseDefinition>> listed)
     {
@@ -47,10 +47,13 @@ internal sealed partial class DatabaseRegistry
         }
     }
 
-    /// <summary>Reads it for a program with other databases. One that it lacks gets no connection string.</summary>
+    /// <summary>
+    /// Reads a slot's registry for a program with other databases. A database that the program lacks gets no connection
+    /// string.
+    /// </summary>
     /// <param name="state">The slot.</param>
     /// <param name="found">The program's databases, by their names in the slot.</param>
-    /// <exception cref="IOException">It cannot be read.</exception>
+    /// <exception cref="IOException">The stored registry cannot be read.</exception>
     public static DatabaseRegistry Open(INodeState state, IReadOnlyDictionary<string, DatabaseDefinition> found)
     {
         Content content = Stored(state.Read, $"The value {state.PlaceOf(StateName)}") ?? new Content(0, [], []);

@@ -5,8 +5,11 @@ internal sealed partial class DatabaseRegistry
 {
     private readonly Dictionary<string, Task> _firstUses = new(StringComparer.Ordinal);
 
-    /// <summary>Saving blocks, so all callers for one database share one thread outside the pool.</summary>
-    /// <exception cref="IOException">It could not be saved.</exception>
+    /// <summary>
+    /// Saves that a database is in use. Saving blocks, so all callers for one database share one thread outside the
+    /// thread pool.
+    /// </summary>
+    /// <exception cref="IOException">The registry could not be saved.</exception>
     public Task UseAsync(string name)
     {
         lock (_firstUses)

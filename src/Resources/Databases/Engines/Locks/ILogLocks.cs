@@ -2,8 +2,8 @@ namespace Ccr.Resources.Databases;
 
 /// <summary>
 /// The named locks with which the managers of one log find each other on a database server (ADR 0019), on one
-/// connection. A session that takes one also takes a lock that marks it as a session of this start. No method waits
-/// for a lock. All throw what the driver throws.
+/// connection. A session that takes such a lock also takes a lock that marks it as a session of this start of the
+/// manager. No method waits for a lock. All methods throw what the driver throws.
 /// </summary>
 internal interface ILogLocks
 {
@@ -27,6 +27,6 @@ internal interface ILogLocks
     /// <summary>Holds a lock during one statement, so that a process that dies cannot leave it behind.</summary>
     Task PulseAsync(string name, CancellationToken cancel);
 
-    /// <summary>Those of the locks that are held by a session of another start.</summary>
+    /// <summary>Returns the locks among <paramref name="names"/> that a session of another start holds.</summary>
     Task<IReadOnlyList<string>> HeldByOthersAsync(IReadOnlyList<string> names, CancellationToken cancel);
 }

@@ -16,7 +16,9 @@ internal sealed class MySqlLogLocks(DbConnection connection, LogIdentity log, st
 
     public Task<string> OpenAsync(CancellationToken cancel) => Task.FromResult("");
 
-    /// <summary>The mark is taken again in the same statement: a proxy may have moved the connection.</summary>
+    /// <summary>
+    /// Takes the session's marker lock again in the same statement, because a proxy may have moved the connection.
+    /// </summary>
     public async Task<bool> TryKeepAsync(string name, CancellationToken cancel) =>
         await Sql.RowsAsync(connection, $"SELECT {Mark}, GET_LOCK({NameOf(name)}, 0)", row => row.Number(1), cancel)
             .ConfigureAwait(false) is [1];

@@ -11,25 +11,25 @@ namespace Ccr.Resources.Databases;
 /// </summary>
 internal abstract class MessageSql
 {
-    /// <summary>A sweep leaves a new message this long to its writer, if that may send it from memory.</summary>
+    /// <summary>How long a sweep skips a new message that its writer may send from memory.</summary>
     public const int ReservedSeconds = 1;
 
-    /// <summary>Goes before the ID that an operator has declared for the server's volume.</summary>
+    /// <summary>The prefix of the ID that an operator has declared for the server's volume.</summary>
     public const string Volume = "ccr-volume:";
 
-    /// <summary>How long a replica waits for the one that is sending.</summary>
+    /// <summary>How long a replica waits for the lock of the replica that is sending.</summary>
     protected const int LockTimeoutSeconds = 2;
 
-    /// <summary>The server then ends the session of a sender that is paused or cut off.</summary>
+    /// <summary>After this idle time, the server ends the session of a sender that is paused or cut off.</summary>
     protected const int IdleTimeoutSeconds = 60;
 
     /// <summary>
-    /// Version 0.3.0 knows no options. The time of retry of a row with options is stored this much later, so that
-    /// such a relay neither sends the row nor makes it a dead letter.
+    /// The offset that is added to the retry time of a row with options. Version 0.3.0 knows no options. Because of the
+    /// offset, its relay neither sends the row nor makes it a dead letter.
     /// </summary>
     private const int OptionsOffsetSeconds = 2_000_000_000;
 
-    /// <summary>Goes before the name of a table.</summary>
+    /// <summary>The prefix of table names.</summary>
     public abstract string Prefix { get; }
 
     public string Outbox => $"{Prefix}outbox";
@@ -46,10 +46,12 @@ internal abstract class MessageSql
     /// <summary>An expression for the server's time.</summary>
     public abstract string Now { get; }
 
-    /// <summary>The same in milliseconds since 1970.</summary>
+    /// <summary>An expression for the server's time, in milliseconds since 1970.</summary>
     public abstract string NowMs { get; }
 
-    /// <summary>True if a row's time of retry has come, and null if it has none.</summary>
+    /// <summary>
+    /// An expression that is true if a row's retry time has come, and null if the row has no retry time.
+    /// </summary>
     public string IsDue => $"retry_at <= {Now} OR (retry_at > {InSeconds($"{OptionsOffsetSeconds / 2}")} "
         + $"AND retry_at <= {DueIn(0, hasOptions: true)})";
 
@@ -62,7 +64,7 @@ internal abstract class MessageSql
     /// <summary>Begins a read-committed transaction that may write.</summary>
     public abstract string Begin { get; }
 
-    /// <summary>The same, with the limits of a sender.</summary>
+    /// <summary>Like <see cref="Begin"/>, but with the timeouts and settings of a sender.</summary>
     public virtual string BeginSending => Begin;
 
     /// <summary>Deletes up to @limit expired rows of the inbox, and returns their number.</summary>
@@ -88,17 +90,22 @@ internal abstract class MessageSql
     public abstract string Create(string definitions, bool hasSchema);
 
     /// <summary>
-    /// Adds a message, after it has locked @lock if there is a key. The last row has its number. A second column is 0
-    /// if no rollback to a savepoint can undo it, and no earlier message of its key is unsent.
+    /// Returns the SQL that adds a message. If the message has a key, the SQL first locks @lock. The last result row
+    /// has the message's number. Its optional second column is 0 if no rollback to a savepoint can undo the message,
+    /// and no earlier message of its key is unsent.
     /// </summary>
-    /// <param name="database">That of the connection string: a program may have said USE since.</param>
-    /// <param name="message">A key's lock lasts until the commit, so its numbers are in commit order.</param>
+    /// <param name="database">
+    /// The database of the connection string. The program may have run USE since it connected.
+    /// </param>
+    /// <param name="message">
+    /// The message's shape. A key's lock lasts until the commit, so a key's messages are numbered in commit order.
+    /// </param>
     public abstract string AddMessage(string database, MessageShape message);
 
-    /// <summary><see cref="OutboxByNumber"/> for a session of the program, which may have said USE.</summary>
+    /// <summary><see cref="OutboxByNumber"/> for a session of the program, which may have run USE.</summary>
     public virtual string OutboxByNumberIn(string database) => OutboxByNumber;
 
-    /// <summary>Returns those of the keys that have a row in this range of numbers.</summary>
+    /// <summary>Returns the SQL that selects the key hashes that have a row in this range of numbers.</summary>
     public abstract string KeysBetween(IEnumerable<long> hashes, long first, long last);
 
     public abstract string DeleteMessages(string where);
@@ -115,7 +122,10 @@ internal abstract class MessageSql
     public virtual Task SetUpSessionAsync(DbConnection connection, string? tag, CancellationToken cancel) =>
         Task.CompletedTask;
 
-    /// <summary>The columns and values of a new message. No sweep sends one with a key before the time.</summary>
+    /// <summary>
+    /// The columns and values of a new message. No sweep sends a message with a key before
+    /// <paramref name="reservedUntil"/>.
+    /// </summary>
     protected string NewMessage(MessageShape message, string reservedUntil = "NULL") =>
         "(application, id, destination, headers, body, action, origin, created_at, retry_at"
         + (message.HasKey ? ", first_seq, message_key, key_hash" : "")
@@ -143,7 +153,9 @@ internal abstract class MessageSql
 }
 
 /// <summary>What the statement that adds a message depends on.</summary>
-/// <param name="Keys">0 if it has no key. Otherwise the number of different keys in its transaction so far.</param>
+/// <param name="Keys">
+/// 0 if the message has no key. Otherwise the number of different keys in its transaction so far.
+/// </param>
 /// <param name="HasOptions">See <see cref="OutboxRow.HasOptions"/>.</param>
 internal readonly record struct MessageShape(int Keys, bool HasOptions)
 {

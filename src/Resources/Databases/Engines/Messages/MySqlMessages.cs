@@ -40,7 +40,9 @@ internal sealed class MySqlMessages : MessageSql
 
     private const int LockWaitTimeout = 1205, StatementTimeout = 1969, CommandTimeout = -1;
 
-    /// <summary>Keys share about a million rows, so that table is bounded without any deletion.</summary>
+    /// <summary>
+    /// The row that locks a key. Keys share about a million rows, so their table is bounded without any deletion.
+    /// </summary>
     private const string Bucket = "@lock & 1048575";
 
     public override string Prefix => "ccr_";
@@ -56,8 +58,13 @@ internal sealed class MySqlMessages : MessageSql
 
     public override string NowMs => AgeMs("'1970-01-01'");
 
-    /// <summary>Both terms use the time at which the statement began. Each product runs one of the comments.</summary>
-    /// <remarks>The start is known only to the second, and a copy may start in the same one.</remarks>
+    /// <summary>
+    /// UNIX_TIMESTAMP() and Uptime both use the time at which the statement began. MySQL runs the first of the
+    /// executable comments, and MariaDB the second.
+    /// </summary>
+    /// <remarks>
+    /// The start time is known only to the second, and a copy of the server may start in the same second.
+    /// </remarks>
     public override string ServerStart => """
         SELECT CONCAT_WS('/', CAST(UNIX_TIMESTAMP() - variable_value AS SIGNED), @@hostname, @@datadir), @@datadir,
             @@report_user, 1

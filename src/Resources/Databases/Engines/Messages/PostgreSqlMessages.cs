@@ -48,7 +48,7 @@ internal sealed class PostgreSqlMessages : MessageSql
                 + pg_catalog.current_setting('max_prepared_transactions')::int)
         """;
 
-    /// <summary>So many keys fit into any lock table.</summary>
+    /// <summary>This number of keys fits into the lock table of any server.</summary>
     private const int FewKeys = 100;
 
     public override string Prefix => "ccr.";
@@ -85,8 +85,12 @@ internal sealed class PostgreSqlMessages : MessageSql
         SELECT count(*) FROM gone
         """;
 
-    /// <summary>Only at this level is the snapshot newer than the key's lock, and has all earlier messages.</summary>
-    /// <remarks>An old snapshot keeps the index entries of deleted rows. @deleted passes over them.</remarks>
+    /// <summary>
+    /// An expression for the end of a message's reservation. It is null unless the message is the first unsent one of
+    /// its key. It needs READ COMMITTED: only there is the snapshot newer than the key's lock, and so has all earlier
+    /// messages.
+    /// </summary>
+    /// <remarks>An old snapshot keeps the index entries of deleted rows. @deleted lets the query skip them.</remarks>
     private string ReservedIfFirst => $"""
         CASE WHEN pg_catalog.current_setting('transaction_isolation') <> 'read committed' THEN NULL
             WHEN (SELECT seq FROM ccr.outbox WHERE key_hash = @hash
@@ -108,7 +112,10 @@ internal sealed class PostgreSqlMessages : MessageSql
             to_regnamespace('ccr') IS NOT NULL
         """;
 
-    /// <summary>The lock is that of Ccr's other tables: IF NOT EXISTS fails when two sessions create one.</summary>
+    /// <summary>
+    /// Takes the same advisory lock as the creation of Ccr's other tables, because IF NOT EXISTS fails when two
+    /// sessions create a table at once.
+    /// </summary>
     public override string Create(string definitions, bool hasSchema) =>
         $"{Begin}; SELECT pg_advisory_xact_lock(1128486449); {(hasSchema ? "" : "CREATE SCHEMA IF NOT EXISTS ccr; ")}"
         + $"{definitions}; COMMIT";
@@ -141,7 +148,8 @@ internal sealed class PostgreSqlMessages : MessageSql
         }
         catch (DbException e) when (e.SqlState == SerializationFailure)
         {
-            // The snapshot may be older than the duplicate. A plain INSERT tells that from a real conflict.
+            // The snapshot may be older than the duplicate. A plain INSERT distinguishes that case from a real
+            // conflict.
         }
 
         try
@@ -162,7 +170,10 @@ internal sealed class PostgreSqlMessages : MessageSql
     public override bool IsTimeout(DbException error) => IsLockTimeout(error)
         || error is { InnerException: TimeoutException } or { SqlState: QueryCanceled, InnerException: null };
 
-    /// <summary>A transaction that has half of the server's lock table locks all keys at once, and no more.</summary>
+    /// <summary>
+    /// Returns the SQL that locks a key. A transaction that holds half of the server's lock table takes one lock for
+    /// all keys instead, and no further locks.
+    /// </summary>
     private static string LocksFor(int keys) => keys <= FewKeys
         ? $"SELECT 0 FROM {LockKey} WHERE {ShareAllKeys} IS NULL"
         : $"SELECT 0 WHERE CASE WHEN @keys * 2 > {LocksMax} THEN {LockAllKeys} IS NULL "

@@ -16,7 +16,7 @@ internal abstract class CommitWatch
     public virtual bool NeedsPause => true;
 
     /// <summary>Begins an attempt, before its first scan.</summary>
-    /// <param name="connection">All readings of the attempt use this one.</param>
+    /// <param name="connection">The connection that all readings of the attempt use.</param>
     /// <param name="paused">The tags of the processes that the pause stops, and that share no session.</param>
     public virtual Task BeforePauseAsync(DbConnection connection, IReadOnlySet<string> paused)
     {

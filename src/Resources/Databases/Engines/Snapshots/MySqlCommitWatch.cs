@@ -4,9 +4,10 @@ using Ccr.Resources.Xa;
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// Reads the server's counters. A transaction that no scan has seen has raised both. The application's transactions
-/// rarely do: in a pause, those over one database are not prepared, and the others do not commit. MariaDB with a binary
-/// log prepares those too. The second proof there is that no session of an unknown program has sent a statement.
+/// Reads the server's counters of XA PREPARE and XA COMMIT. A transaction that no scan has seen has raised both. The
+/// application's transactions rarely raise both during a pause: those over one database are not prepared, and the
+/// others do not commit. But MariaDB with a binary log also prepares those over one database. There, a second proof is
+/// that no session of an unknown program has sent a statement.
 /// </summary>
 internal sealed class MySqlCommitWatch : CommitWatch
 {
@@ -16,7 +17,10 @@ internal sealed class MySqlCommitWatch : CommitWatch
     private const string Counters =
         $"SHOW GLOBAL STATUS WHERE Variable_name IN ('{Prepares}', '{Commits}', '{Connections}', '{Connected}')";
 
-    /// <summary>A statement is counted when it begins. The pattern does not match this query's own text.</summary>
+    /// <summary>
+    /// Finds a running XA PREPARE, because the server counts a statement when it begins. The pattern does not match
+    /// this query's own text.
+    /// </summary>
     private const string Preparing =
         "SELECT id FROM information_schema.processlist WHERE info LIKE CONCAT('%XA ', 'PREPARE%') LIMIT 1";
 

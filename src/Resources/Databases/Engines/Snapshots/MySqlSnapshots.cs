@@ -11,7 +11,7 @@ internal sealed class MySqlSnapshots : SnapshotSql
     /// <summary>A lock's name has at most 64 characters.</summary>
     private const string Queue = "CONCAT('ccr1/s/', SHA2(DATABASE(), 224))";
 
-    /// <summary>In MariaDB these would take the place of wait_timeout.</summary>
+    /// <summary>Turns off MariaDB's transaction timeouts, which would override wait_timeout.</summary>
     private const string NoOtherTimeouts = "/*M!100300 , idle_transaction_timeout = 0, "
         + "idle_readonly_transaction_timeout = 0, idle_write_transaction_timeout = 0 */";
 
@@ -54,7 +54,7 @@ internal sealed class MySqlSnapshots : SnapshotSql
 
     public override bool IsOfRewrittenTable(DbException error) => DriverTraits.NumberOf(error) == TableChanged;
 
-    /// <summary>The information schema would hide a table that the user may not read.</summary>
+    /// <summary>Queries each table, because the information schema hides a table that the user may not read.</summary>
     public override async Task<string[]> ExistingAsync(DbConnection connection, string[] tables)
     {
         List<string> found = [];
@@ -67,7 +67,7 @@ internal sealed class MySqlSnapshots : SnapshotSql
             }
             catch (DbException e) when (DriverTraits.NumberOf(e) == NoTable)
             {
-                // It is created when it is first needed.
+                // The table is created when it is first needed.
             }
         }
 
@@ -85,7 +85,7 @@ internal sealed class MySqlSnapshots : SnapshotSql
         }
     }
 
-    /// <summary>A second call would release the tables of the first.</summary>
+    /// <summary>Call it once with all tables. A second LOCK TABLES releases the locks of the first.</summary>
     public override string Lock(string[] tables) =>
         $"SET SESSION wait_timeout = {PausedIdleSeconds}; LOCK TABLES {string.Join(" READ, ", tables)} READ";
 

@@ -9,14 +9,17 @@ namespace Ccr.Resources.Databases;
 /// </summary>
 internal sealed class PostgreSqlCommitWatch : CommitWatch
 {
-    /// <summary>Its text changes whenever a transaction ends that has an ID.</summary>
+    /// <summary>A query whose result changes whenever a transaction with an ID ends.</summary>
     private const string Transactions = "SELECT pg_catalog.pg_current_snapshot()::text";
 
     private Sessions _sessions = Sessions.Unknown;
     private object? _transactions;
     private bool _wereSessionsQuiet = true;
 
-    /// <summary>The second proof makes the pause longer, so it is left out while the first is likely to do.</summary>
+    /// <summary>
+    /// The proof by transaction IDs lengthens the pause, so it is skipped while the proof by sessions is likely to
+    /// succeed.
+    /// </summary>
     public override bool NeedsPause => !_wereSessionsQuiet || _sessions is not { Others: "" };
 
     public override async Task BeforePauseAsync(DbConnection connection, IReadOnlySet<string> paused) =>
@@ -36,7 +39,9 @@ internal sealed class PostgreSqlCommitWatch : CommitWatch
     }
 
     /// <param name="Others">Each session of an unknown program, with the time of its last transaction.</param>
-    /// <param name="Count">All sessions so far. It shows one that has connected and left again.</param>
+    /// <param name="Count">
+    /// The number of all sessions so far. It reveals a session that has connected and left again.
+    /// </param>
     private sealed record Sessions(string Others, long Count)
     {
         /// <summary>Earlier versions publish the count with a delay.</summary>

@@ -19,7 +19,7 @@ internal sealed class PostgreSqlSnapshots : SnapshotSql
 
     public override string BeginQueries => $"BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; {Idle(IdleSeconds)}";
 
-    /// <summary>It also restores the timeouts, and works after a failed LOCK.</summary>
+    /// <summary>The rollback to the savepoint also restores the timeouts, and works after a failed LOCK.</summary>
     public override string Unlock => "ROLLBACK TO SAVEPOINT unlocked";
 
     public override string LeaveQueue => "ROLLBACK";
@@ -28,7 +28,7 @@ internal sealed class PostgreSqlSnapshots : SnapshotSql
 
     public override string IsRecent => "at > clock_timestamp() - interval '10 minutes'";
 
-    /// <summary>A transaction keeps its first reading of the sessions, unless that is cleared.</summary>
+    /// <summary>A transaction caches its first reading of pg_stat_activity, so the query clears that cache.</summary>
     public override string NamedSessions => """
         SELECT pg_catalog.pg_stat_clear_snapshot()::text;
         SELECT application_name, state, concat(pid, ' ', state_change) FROM pg_catalog.pg_stat_activity
@@ -46,7 +46,7 @@ internal sealed class PostgreSqlSnapshots : SnapshotSql
     public override Task<string?> CheckSnapshotAsync(DbConnection connection, string taken, CancellationToken cancel) =>
         RewrittenTables.FirstReadAsync(connection, $"RELEASE {Savepoint}", taken, cancel);
 
-    /// <summary>A prepared transaction has no session. Its other locks lead to its name.</summary>
+    /// <summary>A prepared transaction has no session, so the query finds its name through its other locks.</summary>
     public override string Blocker(string[] tables, bool isQueue) => $"""
         SELECT pg_catalog.pg_stat_clear_snapshot()::text;
         SELECT coalesce('the prepared branch ' || p.gid,

@@ -13,7 +13,7 @@ internal static class RewrittenTables
     /// <summary>Returns what the session's earlier transactions have read, for <see cref="FirstReadAsync"/>.</summary>
     public const string ReadBefore = $"SELECT string_agg(concat(oid, ':', {Reads}), ' ') FROM {Counted}";
 
-    /// <summary>Any change of a relation sets the xmax of its row. This test is the cheap one.</summary>
+    /// <summary>A cheap test for changed tables. Any change of a relation sets the xmax of its row.</summary>
     public const string MayHaveChanged =
         "SELECT 1 FROM pg_catalog.pg_class WHERE oid >= 16384 AND xmax::text <> '0' AND relpersistence <> 't' LIMIT 1";
 
@@ -27,13 +27,18 @@ internal static class RewrittenTables
 
     private const string Tables = "pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace";
 
-    /// <summary>A dropped table has no file. PostgreSQL 13 cannot be asked for its name.</summary>
+    /// <summary>
+    /// True for a table whose file or name has changed. The file is tested first: a dropped table has none, and
+    /// PostgreSQL 13 cannot be queried for a dropped table's name.
+    /// </summary>
     private const string HasChanged = $"""
         CASE WHEN c.relfilenode IS DISTINCT FROM pg_catalog.pg_relation_filenode(c.oid) THEN true
             ELSE (pg_catalog.pg_identify_object(c.tableoid, c.oid, 0)).identity <> {Name} END
         """;
 
-    /// <summary>The tables that have changed, those that are new, and the partitions that have left theirs.</summary>
+    /// <summary>
+    /// Selects a table that has changed, a table that is new, or a partition that has left its parent.
+    /// </summary>
     private const string ChangedOfSeen = $"""
         SELECT {Name} FROM {Tables}
         WHERE c.oid = ANY (ARRAY(SELECT relation FROM seen))
@@ -55,8 +60,8 @@ internal static class RewrittenTables
         WHERE CASE WHEN c.oid >= 16384 AND c.relkind = 'r' AND c.relpersistence <> 't' THEN {HasChanged} END LIMIT 1
         """;
 
-    /// <summary>Returns one such table that the transaction has read, or null.</summary>
-    /// <param name="connection">Has the snapshot.</param>
+    /// <summary>Returns one rewritten or replaced table that the transaction has read, or null.</summary>
+    /// <param name="connection">The connection whose transaction has the snapshot.</param>
     /// <param name="first">A statement without rows that shares the round trip.</param>
     /// <param name="readBefore">The result of <see cref="ReadBefore"/> at the transaction's beginning.</param>
     /// <param name="cancel">Ends the wait.</param>
@@ -68,15 +73,15 @@ internal static class RewrittenTables
                 .ConfigureAwait(false);
 
     /// <summary>
-    /// Returns any such table of the database, or null. The transaction must hold no lock on pg_class, because only a
-    /// new lock refreshes a session's cache of the catalog.
+    /// Returns any rewritten or replaced table of the database, or null. The transaction must hold no lock on pg_class,
+    /// because only a new lock refreshes a session's cache of the catalog.
     /// </summary>
     public static async Task<string?> FirstAsync(DbConnection connection, CancellationToken cancel) =>
         (string?)await Sql.ScalarAsync(connection, ChangedOfAll, cancel).ConfigureAwait(false);
 
     /// <summary>
     /// The relations that the transaction has locked or read. A read of an index counts for its table. The snapshot
-    /// lacks a table that has replaced another, so that one is found by its name.
+    /// lacks a table that has replaced another, so the new table is found by its name.
     /// </summary>
     private static string Seen(string readBefore) => $"""
         WITH counted AS MATERIALIZED (

@@ -11,7 +11,10 @@ internal abstract class SnapshotSql
     /// <summary>How long a pause waits for those of other processes, and for autovacuum.</summary>
     public const int QueueSeconds = 5;
 
-    /// <summary>The server ends a session that is silent for so long: while commits wait, and at other times.</summary>
+    /// <summary>
+    /// The server ends a session after this idle time. The first value applies while commits are paused, and the second
+    /// at other times.
+    /// </summary>
     protected const int PausedIdleSeconds = 1, IdleSeconds = 20;
 
     /// <summary>Marks the transaction that has the snapshot.</summary>
@@ -25,7 +28,9 @@ internal abstract class SnapshotSql
     /// <summary>Keeps a pooler's session for the queries of a pause. Each of them sees the latest commits.</summary>
     public abstract string BeginQueries { get; }
 
-    /// <summary>Lets commits continue. It fails if the server has done so earlier.</summary>
+    /// <summary>
+    /// The statement that lets commits continue. It fails if the server has already released the locks.
+    /// </summary>
     public abstract string Unlock { get; }
 
     /// <summary>Lets the next process pause commits.</summary>
@@ -47,7 +52,7 @@ internal abstract class SnapshotSql
 
     /// <summary>Gives a read-only transaction at REPEATABLE READ a snapshot, and lets it idle.</summary>
     /// <remarks>The statements return at most one value, which <see cref="CheckSnapshotAsync"/> gets.</remarks>
-    /// <param name="connection">Has the transaction.</param>
+    /// <param name="connection">The connection that has the transaction.</param>
     /// <param name="exported">The result of <see cref="Export"/>. Without it, the snapshot is a new one.</param>
     /// <param name="idleSeconds">The longest time that a report may take. 0 is no limit.</param>
     public abstract string TakeSnapshot(DbConnection connection, string? exported, int idleSeconds);
@@ -64,15 +69,20 @@ internal abstract class SnapshotSql
     /// <summary>True for the error of a query whose table is newer than its snapshot.</summary>
     public virtual bool IsOfRewrittenTable(DbException error) => false;
 
-    /// <summary>Names the oldest holder of a lock that a pause waits for. Null if the server does not tell.</summary>
+    /// <summary>
+    /// Returns a query for the oldest holder of a lock that a pause waits for. Null if the server does not report
+    /// holders.
+    /// </summary>
     /// <param name="tables">The tables that could not be locked.</param>
     /// <param name="isQueue">True for the lock of <see cref="EnterQueueAsync"/>.</param>
     public virtual string? Blocker(string[] tables, bool isQueue) => null;
 
-    /// <summary>False behind a pooler, where a session with this process's tag may just have served another.</summary>
+    /// <summary>
+    /// False behind a pooler, where a session with this process's tag may just have served another process.
+    /// </summary>
     public virtual Task<bool> IsDirectAsync(DbConnection connection, CancellationToken cancel) => Task.FromResult(true);
 
-    /// <summary>Those of Ccr's tables that exist, in the given order.</summary>
+    /// <summary>Returns the tables among <paramref name="tables"/> that exist, in the given order.</summary>
     public abstract Task<string[]> ExistingAsync(DbConnection connection, string[] tables);
 
     /// <summary>Waits until no other process pauses the commits of this database. It delays no writer.</summary>

@@ -3,12 +3,12 @@ using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
 
-/// <summary>Tells a clean switchover of the store from a failover (ADR 0030).</summary>
+/// <summary>Distinguishes a clean switchover of the store from a failover (ADR 0030).</summary>
 internal static class PostgreSqlSwitchover
 {
     private const string Timeline = "SELECT left(pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_lsn()), 8)";
 
-    /// <summary>0 where the server rejects the WAL functions.</summary>
+    /// <summary>Returns the server's timeline, or 0 if the server rejects the WAL functions.</summary>
     public static long TimelineOf(Func<string, string> ask) =>
         long.TryParse(ask(Timeline), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out long number)
             ? number

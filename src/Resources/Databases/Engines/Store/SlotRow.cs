@@ -14,7 +14,9 @@ namespace Ccr.Resources.Databases;
 /// <param name="Format">The version of the row and of its batches.</param>
 /// <param name="Log">The log's identity.</param>
 /// <param name="Epoch">Raised by each takeover; 0: the slot was never taken.</param>
-/// <param name="Mark">Drawn at random by each takeover. Every write of the owner compares it: it is the fence.</param>
+/// <param name="Mark">
+/// The fencing token. Each takeover draws it at random, and every write of the owner compares it.
+/// </param>
 /// <param name="Position">The number of the last batch.</param>
 /// <param name="Beat">Raised by every change of the row.</param>
 /// <param name="Status">One of the constants below.</param>
@@ -28,16 +30,21 @@ internal sealed record SlotRow(
 {
     public const int CurrentFormat = 1;
 
-    /// <summary>It has an owner; its owner has stopped with work left; its owner has stopped with none.</summary>
+    /// <summary>
+    /// The values of <see cref="Status"/>. A taken slot has an owner. An unfinished slot's owner has stopped with work
+    /// left. A free slot's owner has stopped with no work left.
+    /// </summary>
     public const string Taken = "taken", Unfinished = "unfinished", Free = "free";
 
-    /// <summary>Origins that are no place. An administrator writes the last one.</summary>
+    /// <summary>Values of <see cref="Origin"/> that are not fingerprints. An administrator writes "accepted".</summary>
     public const string OldCopy = "old copy", Damaged = "damaged", Accepted = "accepted";
 
-    /// <summary>What every heartbeat reads. The test for a session follows.</summary>
+    /// <summary>
+    /// The columns that every heartbeat reads. In the query, the test for the owner's session follows them.
+    /// </summary>
     public const string Columns = "node, format, log_id, epoch, mark, position, beat, status, origin, owner, direct";
 
-    /// <summary>What follows that test when one row is read.</summary>
+    /// <summary>The columns that follow the session test when a single row is read.</summary>
     public const string Details = "first_position, resources, takeovers, state";
 
     /// <summary>The number of the last snapshot; 0: the log is empty.</summary>
@@ -46,7 +53,7 @@ internal sealed record SlotRow(
     /// <summary>The databases where the log may have branches.</summary>
     public IReadOnlyDictionary<string, string> Resources { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>The latest ones, oldest first.</summary>
+    /// <summary>The latest takeovers, oldest first.</summary>
     public IReadOnlyList<Takeover> Takeovers { get; init; } = [];
 
     /// <summary>The node's small values, in Base64.</summary>
@@ -58,7 +65,7 @@ internal sealed record SlotRow(
     /// <summary>The last start of the log of a usable row.</summary>
     public ManagerIdentity Identity => new(NodeName.Parse(Node), Log, Epoch);
 
-    /// <summary>Changes when an objection to the row may have ended.</summary>
+    /// <summary>A value that changes whenever a reason to distrust the row may have gone away.</summary>
     public string Version => $"{Node} {Mark} {Origin}";
 
     public static SlotRow Read(DbDataReader row)
@@ -80,12 +87,12 @@ internal sealed record SlotRow(
     public static long NewMark() =>
         (BinaryPrimitives.ReadInt64BigEndian(RandomNumberGenerator.GetBytes(8)) & long.MaxValue) | 1;
 
-    /// <summary>A value of the state that is text. Empty if it is missing or damaged.</summary>
+    /// <summary>Returns the words of a text value of the state. Empty if the value is missing or damaged.</summary>
     public string[] WordsOf(string name) => State.GetValueOrDefault(name) is { } value && Base64.IsValid(value)
         ? Encoding.UTF8.GetString(Convert.FromBase64String(value)).Split(' ')
         : [];
 
-    /// <exception cref="InvalidDataException">Some are missing.</exception>
+    /// <exception cref="InvalidDataException">Some batches are missing.</exception>
     public IEnumerable<byte[]> BatchesOf(List<(long Position, byte[] Batch)> read) =>
         FirstPosition == 0 || (read.Count == Position - FirstPosition + 1 && read[^1].Position == Position)
             ? read.Select(one => one.Batch)
@@ -102,7 +109,9 @@ internal sealed record SlotRow(
             .ToDictionary(pair => Uri.UnescapeDataString(pair[0]), pair => Uri.UnescapeDataString(pair[1]));
 }
 
-/// <summary>The end of one owner. It tells that owner whether its last batch counts.</summary>
+/// <summary>
+/// The record of how one owner lost the slot. That owner learns from it whether its last batch counts.
+/// </summary>
 /// <param name="Mark">The owner's mark.</param>
 /// <param name="Position">The last batch that the next owner has read.</param>
 /// <param name="Owner">The tag of sessions that have to be ended; empty when the owner stopped by itself.</param>

@@ -34,22 +34,22 @@ internal abstract class StoreSql
 
     public abstract FactsQuery Facts { get; }
 
-    /// <summary>An expression for <see cref="ServerState.Parse"/>; null where the server is not asked.</summary>
+    /// <summary>An expression for <see cref="ServerState.Parse"/>; null where the server is not queried.</summary>
     public virtual string? ServerState => null;
 
     /// <summary>Identifies the oldest snapshot for <see cref="BatchReservation"/>; null where it needs none.</summary>
     public virtual string? OldestSnapshot => null;
 
-    /// <summary>The server's timeline; 0 where <see cref="FollowsShutdown"/> cannot be asked.</summary>
+    /// <summary>The server's timeline, or 0 if the server does not support <see cref="FollowsShutdown"/>.</summary>
     public virtual long TimelineOf(Func<string, string> ask) => 0;
 
     /// <summary>True when the server was promoted right after it had replayed a shutdown on that timeline.</summary>
     public virtual bool FollowsShutdown(long timeline, Func<string, string> ask) => false;
 
-    /// <summary>True for the server's answer that the database does not exist.</summary>
+    /// <summary>True for the server's error that the database does not exist.</summary>
     public abstract bool IsMissing(Exception error);
 
-    /// <summary>Says whether the database has the store, or could have it. It changes nothing.</summary>
+    /// <summary>Finds out whether the database has the store, or could have it. The call changes nothing.</summary>
     /// <exception cref="StoreDeniedException">The user lacks a right.</exception>
     public abstract Task<StoreFacts> LookAsync(DbConnection connection, string application, CancellationToken cancel);
 
@@ -58,7 +58,7 @@ internal abstract class StoreSql
     public abstract Task CreateAsync(DbConnection connection, CancellationToken cancel);
 
     /// <summary>Prepares a new connection, and creates the tables if they are missing.</summary>
-    /// <param name="connection">Leads to a primary.</param>
+    /// <param name="connection">A connection to a primary.</param>
     /// <param name="tag">This process's tag.</param>
     /// <param name="isHeartbeat">False for the connection that writes the logs.</param>
     /// <param name="cancel">Ends the wait.</param>
@@ -80,11 +80,15 @@ internal abstract class StoreSql
     /// <summary>Updates rows of <see cref="Slots"/> durably. It returns one row with their number.</summary>
     public abstract string Update(string set, string where);
 
-    /// <summary>Returns the rows of the query as they were before it raises the beat of some.</summary>
+    /// <summary>
+    /// Returns SQL that runs <paramref name="query"/>, and raises the heartbeat counter of the rows that match
+    /// <paramref name="where"/>. The result has the rows as they were before the update.
+    /// </summary>
     public abstract string Beat(string query, string where);
 
     /// <summary>
-    /// Updates a slot and writes its batch in one durable transaction. It returns a row unless the fence held.
+    /// Returns SQL that updates a slot and writes its batch in one durable transaction. The SQL returns a row unless
+    /// the writer is fenced.
     /// </summary>
     public abstract string Write(BatchWrite write);
 
@@ -112,7 +116,7 @@ internal abstract class StoreSql
 
     protected virtual string TagOf(string shown) => shown;
 
-    /// <summary>For a database that has the tables.</summary>
+    /// <summary>Reads how the application uses slots. The database must have the store's tables.</summary>
     protected async Task<SlotUse> SlotsOfAsync(DbConnection connection, string application, CancellationToken cancel)
     {
         List<string> statuses = await Sql.RowsAsync(
@@ -130,22 +134,22 @@ internal enum SlotUse
     InUse,
 }
 
-/// <summary>What a database says before anything is created in it.</summary>
-/// <param name="HasTables">It has the tables of the store.</param>
-/// <param name="IsEmpty">It has no table at all.</param>
-/// <param name="Slots">The application's slots in it.</param>
-/// <param name="Objection">Null if it may get the store.</param>
+/// <summary>The state of a database before the store creates anything in it.</summary>
+/// <param name="HasTables">The database has the tables of the store.</param>
+/// <param name="IsEmpty">The database has no table at all.</param>
+/// <param name="Slots">The application's slots in the database.</param>
+/// <param name="Objection">Why the database should not get the store, or null if it may.</param>
 internal sealed record StoreFacts(bool HasTables, bool IsEmpty, SlotUse Slots, StoreObjection? Objection);
 
-/// <summary>What the server said of itself during a heartbeat.</summary>
+/// <summary>The server's state, as a heartbeat read it.</summary>
 /// <param name="Started">Changes with each start of the server.</param>
-/// <param name="IsSynchronous">It has standbys, and a commit waits for every one of them.</param>
+/// <param name="IsSynchronous">The server has standbys, and a commit waits for every one of them.</param>
 /// <param name="IsExclusive">A statement that drops, renames or copies the database waits for its sessions.</param>
 internal sealed record ServerState(string Started, bool IsSynchronous, bool IsExclusive)
 {
     public static ServerState Unknown { get; } = new("", false, false);
 
-    /// <summary>It sends its WAL to at least one receiver.</summary>
+    /// <summary>The server sends its WAL to at least one receiver.</summary>
     public bool HasStandby { get; init; }
 
     public static ServerState Parse(string text) =>
@@ -164,7 +168,7 @@ internal sealed class StoreMissingException(string message) : Exception(message)
 /// <param name="After">Goes after each statement.</param>
 internal sealed record StoreSession(bool IsDirect, string OriginQuery, string Before = "", string After = "");
 
-/// <summary>One write to a log. Repeating it changes nothing, and is again a durable commit.</summary>
+/// <summary>One write to a log. Repeating the write changes nothing, and is again a durable commit.</summary>
 /// <param name="Node">The slot.</param>
 /// <param name="Mark">The writer's mark.</param>
 /// <param name="From">The position that the slot must have.</param>
@@ -176,13 +180,21 @@ internal sealed record BatchWrite(string Node, long Mark, long From, long To, st
     /// <summary>The value of <see cref="StoreSql.StateParameter"/> in <see cref="Snapshot"/>.</summary>
     public string? State { get; init; }
 
-    /// <summary>The number of empty batches that it appends after its own (<see cref="BatchReservation"/>).</summary>
+    /// <summary>
+    /// The number of empty batches that this write appends after its own (<see cref="BatchReservation"/>).
+    /// </summary>
     public int Reserves { get; init; }
 
-    /// <summary>The empty batch that it fills, or 0. The slot's row is then only locked.</summary>
+    /// <summary>
+    /// The position of the empty batch that this write fills, or 0. A write that fills a batch only locks the slot's
+    /// row.
+    /// </summary>
     public long Fills { get; init; }
 
-    /// <summary>The batch that the previous write has filled, or 0. This one is rejected if that is empty.</summary>
+    /// <summary>
+    /// The position of the batch that the previous write has filled, or 0. This write is rejected if that batch is
+    /// empty.
+    /// </summary>
     public long Follows { get; init; }
 
     /// <summary>The number of this batch.</summary>

@@ -4,8 +4,8 @@ using Ccr.Resources.Xa;
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// The nodes that this one knows. A name of assisted mode says of its manager no more than a hash of the log: with the
-/// peers' logs it is known whose it is.
+/// The nodes that this node knows. In assisted mode, a branch name has only a hash of its manager's log. The peers' log
+/// identities map that hash to a node.
 /// </summary>
 internal sealed class KnownNodes(IEnumerable<ManagerIdentity> peers)
 {
@@ -14,6 +14,6 @@ internal sealed class KnownNodes(IEnumerable<ManagerIdentity> peers)
     private readonly Dictionary<ulong, NodeName> _byLog = peers
         .GroupBy(one => AssistedName.HashOf(one.Log)).ToDictionary(one => one.Key, one => one.First().Node);
 
-    /// <summary>The node whose log the name is of; null where it is none that is known.</summary>
+    /// <summary>Returns the node whose log the branch name refers to, or null if that log is unknown.</summary>
     public NodeName? NodeOf(AssistedName name) => _byLog.TryGetValue(name.LogHash, out NodeName node) ? node : null;
 }

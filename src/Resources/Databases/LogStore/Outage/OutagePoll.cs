@@ -8,10 +8,15 @@ namespace Ccr.Resources.Databases;
 /// </summary>
 internal sealed class OutagePoll(StandaloneRecovery recovery, SqlDatabase database)
 {
-    /// <summary>Other replicas wait longer than this before they end a silent process's sessions.</summary>
+    /// <summary>
+    /// How long a poll stays valid. Other replicas wait longer than this before they end a silent process's sessions.
+    /// </summary>
     private const int FreshMs = 3_000;
 
-    /// <summary>They end its sessions in several rounds, which can hit a session that it has opened since.</summary>
+    /// <summary>
+    /// How long each branch polls again after a pause. Other replicas end a silent process's sessions in several
+    /// rounds, which can hit a session that was opened after the pause.
+    /// </summary>
     private const int AtRiskMs = 10_000;
 
     private const long Never = long.MinValue;
@@ -29,7 +34,9 @@ internal sealed class OutagePoll(StandaloneRecovery recovery, SqlDatabase databa
     public Task RunAsync(CancellationToken cancel) =>
         NoteAsync(() => recovery.Sessions.EndSilentAsync(database, isPolling: true, cancel));
 
-    /// <summary>Only restores the session. A failure stops no transaction, because no outcome depends on it.</summary>
+    /// <summary>
+    /// Only restores the polling session. A failure stops no transaction, because no outcome depends on that session.
+    /// </summary>
     public async Task RestoreAsync(CancellationToken cancel)
     {
         using Deadline late = new(DatabaseLimits.Patience, recovery.Time, cancel);

@@ -8,8 +8,9 @@ using Ccr.Resources.Xa;
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// Stands for a log that does not exist. Half of its log identity is the tag of the process's sessions, and half is
-/// random. It is replaced after a minute, so that its lists can be deleted, and when a decider's origin changes.
+/// The identity under which transactions run without the log. Half of its log identity is the tag of the process's
+/// sessions, and half is random. The identity is replaced after a minute, so that its lists can be deleted. It is also
+/// replaced when a decider's origin changes.
 /// </summary>
 internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag) : IStandaloneIdentity
 {
@@ -29,10 +30,12 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
 
     public bool IsExpired => _hasOldOrigin || recovery.Time.GetElapsedTime(_since) > Lifetime;
 
-    /// <summary>Its transactions have ended, and their decisions are old enough to be deleted.</summary>
+    /// <summary>
+    /// True once the identity's transactions have ended, and their decisions are old enough to be deleted.
+    /// </summary>
     public bool IsOver => recovery.Time.GetElapsedTime(_since) > 15 * Lifetime;
 
-    /// <summary>The tag of the process that has prepared a standalone branch.</summary>
+    /// <summary>The tag of the process that has prepared a branch without the log.</summary>
     public static string TagOf(XaName name) => $"{(ulong)(name.Manager.Log.Value >> 64):x16}";
 
     public AtomicActionId Begin() => recovery.Begin();
@@ -45,7 +48,8 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
     {
         if (decider is null)
         {
-            // Its own table has its origin, and only this process deletes these decisions.
+            // A one-phase database decides. Its own table stores its origin, and only this process deletes those
+            // decisions.
             _ofOnePhase.TryAdd(recovery.Add(database), true);
             recovery.SweepLater(this);
             return 0;
@@ -56,7 +60,7 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
             decider.Name, static (_, one) => new(one.deciding, one.Time.GetTimestamp()), (deciding, recovery.Time));
         if (!state.Listed.ContainsKey(listed) || state.Number != number)
         {
-            // The statements continue for the other callers when this one is cancelled.
+            // The statements continue for the other callers when this caller is cancelled.
             await AddAsync(state, number, listed).WaitAsync(cancellation).ConfigureAwait(false);
         }
         else if (Volatile.Read(ref state.CheckedAt) is var at && recovery.Time.GetElapsedTime(at) > OriginLasts
@@ -78,7 +82,7 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
         return await state.Table.SettleAsync(Identity.Log, action, state.Origin, late.Token).ConfigureAwait(false);
     }
 
-    /// <summary>Deletes its old decisions from one-phase databases.</summary>
+    /// <summary>Deletes this identity's old decisions from one-phase databases.</summary>
     public Task CleanUpOnePhaseAsync(IEnumerable<OutcomeTable> tables, CancellationToken stop) => new DecisionCleanup(
         AssistedName.HashOf(Identity.Log), [], tables,
         _ => Task.FromResult<KnownDatabase[]?>([.. _ofOnePhase.Keys.Select(one => new KnownDatabase(one))]))
@@ -125,7 +129,7 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
             throw new IOException("That database was replaced.");
         }
 
-        // A write that has failed may have been committed. So its position is kept, and it is repeated first.
+        // A failed write may have been committed. So it keeps its position in the list, and is repeated first.
         state.Places.AddRange(state.Places.Contains(place) ? [] : [place]);
         DatabaseLists lists = new(state.Table, recovery.Node, state.Origin);
         for (; state.Written < state.Places.Count; state.Written++)
@@ -134,14 +138,17 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
                 .ConfigureAwait(false);
         }
 
-        // After the list, because the sweep finds the proof through it.
+        // The proof is written after the list, because the sweep finds the proof through the list.
         if (state.Listed.IsEmpty)
         {
             await state.Table.WriteProofAsync(Identity.Log, state.Origin, cancel).ConfigureAwait(false);
         }
     }
 
-    /// <summary>A branch with an old origin is safe, but could need a person after a crash.</summary>
+    /// <summary>
+    /// Expires this identity if the decider's origin has changed. A branch with an old origin is safe, but could need
+    /// an operator after a crash.
+    /// </summary>
     private async Task CheckOriginAsync(Deciding state)
     {
         try
@@ -154,7 +161,7 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
         }
         catch (Exception)
         {
-            _hasOldOrigin = true; // it may be failing over
+            _hasOldOrigin = true; // the decider may be failing over
         }
     }
 

@@ -9,9 +9,10 @@ using Microsoft.Extensions.Logging;
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// A replica's part in the transactions that begin while the log store is down (ADR 0031). It numbers its own, finishes
-/// those that any replica has left, and deletes their decisions. It needs neither a slot nor a manager. Without an
-/// outage it looks once for old decisions, and then only at the scans of others.
+/// A replica's part in the transactions that begin while the log store is down (ADR 0031). It assigns the IDs of this
+/// process's transactions, finishes the branches that any replica has left, and deletes their decisions. It needs
+/// neither a slot nor a manager. Without an outage, it searches once for old decisions, and then only inspects the
+/// results of other components' scans.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "Its token source has no timer.")]
 internal sealed class StandaloneRecovery(DatabaseCatalog catalog, ILogger logger)
@@ -25,7 +26,8 @@ internal sealed class StandaloneRecovery(DatabaseCatalog catalog, ILogger logger
     private readonly ConcurrentDictionary<StandaloneIdentity, bool> _unswept = [];
     private readonly CancellationTokenSource _stopping = new();
 
-    // No log keeps transaction IDs apart, so they start at random. A decision's key has 24 and 48 bits for these.
+    // No log keeps these transaction IDs unique, so they start at random. A decision's key has 24 bits for the epoch,
+    // and 48 bits for the counter.
     private readonly uint _epoch = (uint)Random.Shared.Next(1, 1 << 24);
     private long _counter = Random.Shared.NextInt64(1L << 47);
     private long _sweepAtMs;
@@ -35,7 +37,7 @@ internal sealed class StandaloneRecovery(DatabaseCatalog catalog, ILogger logger
 
     public TimeProvider Time => catalog.Time;
 
-    /// <summary>The owner of the application's standalone transactions.</summary>
+    /// <summary>The node name in the IDs of the application's transactions without the log.</summary>
     public NodeName Node { get; } = catalog.Node!.Value;
 
     public bool HasOutage => _hasOutage;
@@ -55,7 +57,9 @@ internal sealed class StandaloneRecovery(DatabaseCatalog catalog, ILogger logger
     private SqlDatabase[] All =>
         [.. catalog.Definitions.Where(MayHaveBranches).Select(one => catalog[one]).Union(_used.Values)];
 
-    /// <summary>Slots are numbered from 1, so no slot has this name.</summary>
+    /// <summary>
+    /// The node name for transactions without the log. Slots are numbered from 1, so no slot has this name.
+    /// </summary>
     public static NodeName NodeOf(string application) => NodeName.Parse($"{SlotNames.SharedNameOf(application)}-r0");
 
     public void Start(Func<bool> hasOutage)
@@ -65,7 +69,9 @@ internal sealed class StandaloneRecovery(DatabaseCatalog catalog, ILogger logger
         _running = _job.RunAsync(stop => TickAsync(hasOutage(), stop), _stopping.Token);
     }
 
-    /// <summary>Two callers may get different ones, which does no harm.</summary>
+    /// <summary>
+    /// Returns an identity that has not expired. Concurrent callers may get different identities, which does no harm.
+    /// </summary>
     public IStandaloneIdentity CurrentIdentity()
     {
         _isSweepDue = true;
@@ -93,7 +99,7 @@ internal sealed class StandaloneRecovery(DatabaseCatalog catalog, ILogger logger
     /// <inheritdoc cref="IStandaloneIdentity.ShowProcessAsync"/>
     public Task ShowProcessAsync(string database, CancellationToken cancel)
     {
-        // A session in any database is enough. The branch's own database has just answered.
+        // A session in any database is enough. The branch's own database has just responded.
         StandaloneWatch? watch = _hasOutage
             ? _watches.Select(one => one.Value).MaxBy(one => (one.Database.Name == database, one.Poll.SentAtMs))
             : null;
@@ -104,18 +110,25 @@ internal sealed class StandaloneRecovery(DatabaseCatalog catalog, ILogger logger
 
     public bool IsOwn(XaName name) => StandaloneIdentity.TagOf(name) == Options.SessionTag;
 
-    /// <summary>No log decides the branch of a one-phase database either. Its slot's owner may lack it.</summary>
+    /// <summary>
+    /// True for a branch of this application that no log decides. That includes a branch that a one-phase database
+    /// decides, because the owner of the branch's slot may lack that database.
+    /// </summary>
     public bool IsOfApplication(PreparedBranch branch) => branch is { IsHere: true, Managed: { } name }
         && (name.DeciderOrigin is not null ? name.Manager.Node == Node
             : Options.OnePhase.Count > 0 && OutcomeTable.MayDecide(branch.DecidedAt)
                 && SlotNames.AreOfOneApplication(name.Manager.Node, Node)
                 && (_hasOutage || name.Manager != OwnManager?.Invoke()));
 
-    /// <summary>The identity has decisions in one-phase databases.</summary>
+    /// <summary>Schedules the cleanup of an identity that has decisions in one-phase databases.</summary>
     public void SweepLater(StandaloneIdentity identity) => _unswept.TryAdd(identity, true);
 
-    /// <summary>A database in which a transaction begins a branch. It may not be registered anywhere yet.</summary>
-    /// <exception cref="IOException">Recovery would look into another database.</exception>
+    /// <summary>
+    /// Adds a database in which a transaction begins a branch. The database may not be registered anywhere yet.
+    /// </summary>
+    /// <exception cref="IOException">
+    /// The program has another database of that name, which recovery would scan instead.
+    /// </exception>
     public SqlDatabase Add(CcrDatabase database) =>
         _used.GetOrAdd(database, static (one, recovery) => recovery.Find(one), this);
 
@@ -144,7 +157,7 @@ internal sealed class StandaloneRecovery(DatabaseCatalog catalog, ILogger logger
             .Select(one => one.FinishAsync(_stopping.Token, enough)));
     }
 
-    /// <summary>Finishes what this process has left, because there may be no other replica.</summary>
+    /// <summary>Finishes the branches that this process has left, because there may be no other replica.</summary>
     public async Task StopAsync(CancellationToken hurry)
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
@@ -156,7 +169,10 @@ internal sealed class StandaloneRecovery(DatabaseCatalog catalog, ILogger logger
         })).ConfigureAwait(false);
     }
 
-    /// <summary>No database decides for a tenant's, and a program's branches use the usual drivers.</summary>
+    /// <summary>
+    /// False for a tenant's database, whose branches no database decides. Also false for a database with a custom
+    /// driver, because a program's branches use the usual drivers.
+    /// </summary>
     private bool MayHaveBranches(DatabaseDefinition one) => one.Driver.Length == 0 && !Options.IsTenant(one.Name);
 
     private void Saw(SqlDatabase database, IReadOnlyList<PreparedBranch> shown)
@@ -168,7 +184,7 @@ internal sealed class StandaloneRecovery(DatabaseCatalog catalog, ILogger logger
         }
     }
 
-    /// <summary>Starts the scans and the sweep that are due. It waits for none, so none delays another.</summary>
+    /// <summary>Starts the scans and the sweep that are due. None of them is awaited, so none delays another.</summary>
     private Task TickAsync(bool hasOutage, CancellationToken stop)
     {
         NoteOutage(hasOutage);

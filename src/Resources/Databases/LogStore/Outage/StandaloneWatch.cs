@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging;
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// Decides when the branches in one database that no log can decide are finished. Their age only says when to ask the
-/// decider. Asking too early rolls a slow transaction back, and splits none (ADR 0012).
+/// Decides when to finish the branches in one database that no log can decide. A branch's age only determines when the
+/// decider is queried. A query that comes too early rolls a slow transaction back, but splits none (ADR 0012).
 /// </summary>
 internal sealed class StandaloneWatch(StandaloneRecovery recovery, SqlDatabase database, ILogger logger)
 {
@@ -15,7 +15,10 @@ internal sealed class StandaloneWatch(StandaloneRecovery recovery, SqlDatabase d
 
     private readonly Lock _lock = new();
 
-    /// <summary>The branches of the last scan. A text says why one stays, and an empty one that it has ended.</summary>
+    /// <summary>
+    /// The branches of the last scan. The value is the reason why a branch stays prepared, "" if the branch has ended,
+    /// or null if there is no result yet.
+    /// </summary>
     private volatile ConcurrentDictionary<string, string?> _results = [];
 
     private volatile string[]? _standalone;
@@ -34,7 +37,7 @@ internal sealed class StandaloneWatch(StandaloneRecovery recovery, SqlDatabase d
     /// <summary>Scans for some seconds, because a PREPARE may be on its way.</summary>
     public void Watch() => Volatile.Write(ref _untilMs, recovery.Time.NowMs() + WatchMs);
 
-    /// <summary>Starts a turn if one is due, and returns the current one.</summary>
+    /// <summary>Starts a scan if one is due, and returns the current scan.</summary>
     public Task TickAsync(CancellationToken stop)
     {
         lock (_lock)
@@ -45,7 +48,9 @@ internal sealed class StandaloneWatch(StandaloneRecovery recovery, SqlDatabase d
         }
     }
 
-    /// <summary>Waits for the standalone branches of one scan. Those of a living replica end in a moment.</summary>
+    /// <summary>
+    /// Waits for the branches without the log that one scan has listed. A living replica ends its branches in a moment.
+    /// </summary>
     public async Task FinishAsync(CancellationToken stop, CancellationToken enough)
     {
         for (string[]? first = null; ; await recovery.Time.DelayAsync(PollMs, enough).ConfigureAwait(false))
@@ -59,7 +64,10 @@ internal sealed class StandaloneWatch(StandaloneRecovery recovery, SqlDatabase d
         }
     }
 
-    /// <summary>The last turn finishes only what this process has left, and does not wait for that to age.</summary>
+    /// <summary>
+    /// Scans once, and finishes the branches that are due. The last scan finishes only this process's branches,
+    /// whatever their age.
+    /// </summary>
     public async Task TurnAsync(bool isLast, CancellationToken stop)
     {
         try
@@ -89,7 +97,10 @@ internal sealed class StandaloneWatch(StandaloneRecovery recovery, SqlDatabase d
 
     private static bool IsStandalone(PreparedBranch branch) => branch.Managed!.DeciderOrigin is not null;
 
-    /// <summary>An own transaction may have ended since the scan, so it has to be seen twice.</summary>
+    /// <summary>
+    /// True if recovery should finish the branch now. A transaction of this process may have ended since the scan, so
+    /// its branch has to be seen twice.
+    /// </summary>
     private bool IsDue(PreparedBranch branch, bool wasSeen, bool isLast) => recovery.IsOwn(branch.Managed!)
         ? (wasSeen || isLast) && !recovery.IsActive(branch.Managed!.Action)
         : !isLast && branch.KnownAge.TotalMilliseconds >= AbandonedMs;

@@ -66,7 +66,8 @@ internal sealed class CopyGuard(WorkerParts parts, ManagerSurroundings manager) 
     public override async Task InspectAsync(string name, IReadOnlyList<PreparedBranch> shown, CancellationToken cancel)
     {
         await (Of(name)?.EnsureAsync(isUp: true) ?? Task.CompletedTask).WaitAsync(cancel).ConfigureAwait(false);
-        // Any role can give a prepared transaction any name. Only the manager's own role can stop it that way.
+        // Any role can give a prepared transaction any name. So only a branch of the manager's own role may stop the
+        // manager.
         string? role = Of(name)?.Role;
         if (shown.FirstOrDefault(one => (one.Owner.Length == 0 || one.Owner == role) && IsOfOtherOwner(one))
             is { } branch)
@@ -108,7 +109,10 @@ internal sealed class CopyGuard(WorkerParts parts, ManagerSurroundings manager) 
         }
     }
 
-    /// <summary>Returns the first attempt of a new guard; null where the database can have no guard.</summary>
+    /// <summary>
+    /// Guards a database's server, and returns the first attempt of a new guard. Returns null if the database can have
+    /// no guard.
+    /// </summary>
     private Task? Add(DatabaseDefinition definition, Task turn)
     {
         if (parts.Options.Kinds.Find(definition.Kind) is not { LogLocks: { } locks, Dialect: var dialect }
@@ -143,7 +147,10 @@ internal sealed class CopyGuard(WorkerParts parts, ManagerSurroundings manager) 
         }
     }
 
-    /// <summary>Not to the database itself where that can be avoided: the connection would block its DROP.</summary>
+    /// <summary>
+    /// Connects to the server. It avoids the database itself if possible, because the connection would block a DROP of
+    /// that database.
+    /// </summary>
     private async Task<DbConnection> ConnectAsync(
         DatabaseDefinition definition, XaDialect dialect, CancellationToken cancel)
     {
@@ -169,7 +176,8 @@ internal sealed class CopyGuard(WorkerParts parts, ManagerSurroundings manager) 
         catch (Exception e) when (!cancel.IsCancellationRequested
             && (XaDialect.IsOfDriver(e) || e is OperationCanceledException))
         {
-            // It is down or not created yet, or the role may not read the table. Scans look again for branches.
+            // The database is down or not created yet, or the role may not read the table. Later scans check for
+            // branches again.
         }
 
         async Task<bool> LookAsync(DatabaseKind kind, DbConnection connection, CancellationToken late)

@@ -9,7 +9,7 @@ namespace Ccr.Resources.Databases;
 /// <param name="manager">Null where no manager runs.</param>
 internal class LogGuard(ManagerSurroundings? manager) : IAsyncDisposable
 {
-    /// <summary>True when it has stopped the manager for good.</summary>
+    /// <summary>True once this guard has stopped the manager permanently.</summary>
     public virtual bool HasFoundCopy => false;
 
     /// <inheritdoc cref="ILogHome.Owners"/>
@@ -19,13 +19,18 @@ internal class LogGuard(ManagerSurroundings? manager) : IAsyncDisposable
     public virtual Task StartAsync(IReadOnlyList<DatabaseDefinition> all, CancellationToken cancel) =>
         Task.CompletedTask;
 
-    /// <summary>Watches the server of a database, in the place of the one that had its name; null: none.</summary>
+    /// <summary>
+    /// Guards the server of <paramref name="definition"/> instead of the server that this name had before. Null only
+    /// removes the old guard.
+    /// </summary>
     public virtual Task ReplaceAsync(string name, DatabaseDefinition? definition) => Task.CompletedTask;
 
-    /// <summary>A database is about to be used: if it was down until now, its server is checked first.</summary>
+    /// <summary>
+    /// Call it before a database is used. If the database was down until now, its server is checked first.
+    /// </summary>
     public virtual Task EnsureAsync(string name) => Task.CompletedTask;
 
-    /// <summary>Looks at the result of a scan, before the manager acts on it.</summary>
+    /// <summary>Checks the result of a scan, before the manager acts on it.</summary>
     public virtual Task InspectAsync(string name, IReadOnlyList<PreparedBranch> shown, CancellationToken cancel)
     {
         if (shown.FirstOrDefault(one => one.MayBeEnded && IsOfOtherOwner(one)) is { } branch)
@@ -40,7 +45,7 @@ internal class LogGuard(ManagerSurroundings? manager) : IAsyncDisposable
     public Task ConfirmOwnerAsync(CancellationToken cancel) =>
         manager?.Home.ConfirmOwnerAsync(cancel) ?? Task.CompletedTask;
 
-    /// <summary>A database has evidence of a copy of the log's directory.</summary>
+    /// <summary>Stops the manager, because a database has evidence of a copy of the log's directory.</summary>
     public virtual void Stop(string database, string why)
     {
     }

@@ -5,9 +5,9 @@ using Ccr.Resources.Xa;
 namespace Ccr.Resources.Databases;
 
 /// <summary>
-/// Keeps one connection to a database server, on which it looks for other processes that run this manager's log, and
-/// shows itself to them (ADR 0019). A lock of an earlier start proves nothing, because the session of a killed process
-/// may linger. Its holder counts only if it answers.
+/// Keeps one connection to a database server (ADR 0019). On that connection, the guard detects other processes that run
+/// this manager's log, and lets them detect this process. A lock of an earlier start proves nothing, because the
+/// session of a killed process may linger. The holder of such a lock counts only if it responds to a probe.
 /// </summary>
 internal sealed class ServerGuard(
     string database, Func<CancellationToken, Task<DbConnection>> connect, Func<DbConnection, ILogLocks> locksOf,
@@ -35,8 +35,10 @@ internal sealed class ServerGuard(
     /// <summary>The role of the connection; null until it is known.</summary>
     public string? Role { get; private set; }
 
-    /// <summary>Starts to work; the task ends with the first attempt.</summary>
-    /// <param name="turn">The check waits for it, so that of two copies the same one wins on every server.</param>
+    /// <summary>Starts the guard. The returned task completes with the first attempt.</summary>
+    /// <param name="turn">
+    /// The check waits for this task, so that the same one of two copies wins on every server.
+    /// </param>
     public Task Start(Task turn)
     {
         Task first = _nextAttempt.Task;
@@ -45,7 +47,7 @@ internal sealed class ServerGuard(
     }
 
     /// <summary>Waits for a check, unless one has passed, or has just failed.</summary>
-    /// <param name="isUp">The server has just answered, so a failure is worth a warning.</param>
+    /// <param name="isUp">The server has just responded, so a failure is worth a warning.</param>
     public async Task EnsureAsync(bool isUp)
     {
         if (!_checked.Task.IsCompleted && parts.NowMs >= Volatile.Read(ref _retryAtMs))
@@ -147,7 +149,10 @@ internal sealed class ServerGuard(
         }
     }
 
-    /// <summary>Only a copy of the log can have this epoch or the next one, whether its process lives or not.</summary>
+    /// <summary>
+    /// True if another session holds the lock of this epoch or the next. Only a copy of the log can have those epochs,
+    /// whether its process lives or not.
+    /// </summary>
     private async Task<bool> IsSupersededAsync(ILogLocks locks, CancellationToken cancel)
     {
         if ((await locks.HeldByOthersAsync([_epoch, _nextEpoch], cancel).ConfigureAwait(false)).Count == 0)
@@ -159,7 +164,7 @@ internal sealed class ServerGuard(
         return (await locks.HeldByOthersAsync([_epoch, _nextEpoch], cancel).ConfigureAwait(false)).Count > 0;
     }
 
-    /// <summary>Asks whether another manager of this log is alive, unless the locks show that none can be.</summary>
+    /// <summary>Probes whether another manager of this log is alive, unless the locks show that none can be.</summary>
     private async Task<bool> IsAnsweredAsync(ILogLocks locks, CancellationToken cancel)
     {
         bool asks = false;
