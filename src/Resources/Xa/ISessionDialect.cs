@@ -6,17 +6,19 @@ namespace Ccr.Resources.Xa;
 /// <summary>
 /// What every kind of database can do: run the application's statements in a session. <see cref="XaDialect"/> adds
 /// prepared branches, and <see cref="DecisionDialect"/> a local transaction that decides (ADR 0035). A subclass of
-/// these must list this interface again to replace a default.
+/// those two must list this interface again to replace a default.
 /// </summary>
 internal interface ISessionDialect
 {
     /// <summary>The engine's name, for messages.</summary>
     string Product { get; }
 
-    /// <summary>What names are quoted with, where they need it.</summary>
+    /// <summary>The character that quotes identifiers.</summary>
     char Quote => '"';
 
-    /// <summary>Null if connections that share a session share its settings too.</summary>
+    /// <summary>
+    /// The SQL for the settings of a session. Null if connections that share a session share its settings too.
+    /// </summary>
     SettingsSql? SessionSettings => null;
 
     /// <summary>Returns a row if the database has a table or view that is not Ccr's. Null if unknown.</summary>
@@ -25,7 +27,9 @@ internal interface ISessionDialect
     /// <summary>The SQLSTATE that the server gives to the victim of a deadlock.</summary>
     string DeadlockState => "40001";
 
-    /// <summary>Ends the session that runs it. Null if a pool's reset cannot harm a prepared branch.</summary>
+    /// <summary>
+    /// A statement that ends the session that runs it. Null if a pool's reset cannot harm a prepared branch.
+    /// </summary>
     string? EndOwnSession => null;
 
     /// <summary>Makes a session outside any branch read-only. Null if the engine has no way.</summary>
@@ -35,19 +39,20 @@ internal interface ISessionDialect
     string? ReadOnlyQuery => null;
 
     /// <summary>
-    /// If this error of ROLLBACK TO may mean that the server has rolled the whole transaction back, a statement that
-    /// fails exactly in that case. Otherwise null.
+    /// Returns a probe statement if this error of ROLLBACK TO may mean that the server has rolled the whole transaction
+    /// back. The probe fails exactly in that case. Returns null for any other error.
     /// </summary>
     string? TransactionProbeAfter(Exception error) => null;
 
-    /// <summary>True if the SQL would end the session's transaction. False if that cannot be told.</summary>
+    /// <summary>True if the SQL would end the session's transaction. False if that cannot be determined.</summary>
     bool EndsTransaction(string sql) => false;
 
     /// <summary>True where a pooler may give the session away between the two phases.</summary>
     ValueTask<bool> NeedsPinningAsync(DbConnection connection, CancellationToken cancel) => new(false);
 
     /// <summary>
-    /// Behind a pooler only the transaction can have the tag. It is called before each statement, until it is true.
+    /// Tags the transaction, because behind a pooler the session cannot keep a tag. It is called before each statement,
+    /// until it returns true.
     /// </summary>
     bool TagTransaction(DbConnection connection, string tag, string statement) => true;
 

@@ -19,8 +19,8 @@ public abstract partial class XaDialect
         DbConnection connection, Guid action, DriverUse use = default, CancellationToken cancel = default) =>
         throw new NotSupportedException($"{Product} cannot decide for other databases.");
 
-    /// <summary>Where a database of this kind keeps decisions; null: nowhere.</summary>
-    /// <param name="make">Makes a connection to it that is not open.</param>
+    /// <summary>Returns where a database of this kind keeps decisions, or null if it keeps none.</summary>
+    /// <param name="make">Creates a closed connection to the database.</param>
     internal virtual IDecisionStore? DecisionsOf(Func<DbConnection> make) =>
         CanDecide
             ? new PostgreSqlDecisions((connection, key, use, cancel) => new(DecideAsync(connection, key, use, cancel)))

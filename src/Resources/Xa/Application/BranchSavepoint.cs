@@ -29,7 +29,10 @@ internal sealed class BranchSavepoint(XaConnection connection) : IBranchSavepoin
         return this;
     }
 
-    /// <summary>An overlapping transaction has released the savepoint, or would lose its own with it.</summary>
+    /// <summary>
+    /// Releases the savepoint, unless a transaction of BeginTransaction overlaps it. Such a transaction has already
+    /// released this savepoint, or would lose its own savepoint with it.
+    /// </summary>
     public Task ReleaseAsync() =>
         IsNested ? ExecuteAsync("RELEASE SAVEPOINT", () => Statements.Undone.Release(_name)) : Task.CompletedTask;
 
@@ -49,7 +52,10 @@ internal sealed class BranchSavepoint(XaConnection connection) : IBranchSavepoin
         await ReleaseAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Runs for the connection that has an open transaction, because any other would wait for it.</summary>
+    /// <summary>
+    /// Runs a savepoint statement on behalf of the connection that has an open transaction. Any other connection would
+    /// wait for that transaction.
+    /// </summary>
     private async Task ExecuteAsync(string verb, Action inTurn)
     {
         using DbCommand command = connection.CreateDriverCommand();

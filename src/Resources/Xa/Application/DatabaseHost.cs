@@ -16,13 +16,13 @@ internal sealed class DatabaseHost
         Array.ForEach(Databases, database => Known.AddOrUpdate(database, this));
     }
 
-    /// <summary>The databases that were named at its setup.</summary>
+    /// <summary>The databases that were configured at the runtime's setup.</summary>
     public XaDatabase[] Databases { get; }
 
     public static DatabaseHost? Of(XaDatabase database) =>
         Known.TryGetValue(database, out DatabaseHost? host) ? host : null;
 
-    /// <summary>Takes a database that the program has created at run time.</summary>
+    /// <summary>Adds a database that the program has created at run time.</summary>
     public void Adopt(XaDatabase database)
     {
         if (Of(database) != this)
@@ -31,7 +31,10 @@ internal sealed class DatabaseHost
         }
     }
 
-    /// <summary>Blocks only code that runs before the host. An await could lose a scope without async flow.</summary>
+    /// <summary>
+    /// Starts the runtime, and blocks until it has started. That delays only code that runs before the host. An await
+    /// could lose a scope that has no async flow.
+    /// </summary>
     public void Start()
     {
         if (!_hasStarted)

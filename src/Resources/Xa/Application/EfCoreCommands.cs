@@ -15,8 +15,9 @@ internal readonly record struct StockCommand(DbConnection Connection, Transactio
 
 /// <summary>
 /// Sees the commands that EF Core executes on a driver's connection, through its diagnostic events. A context that was
-/// given <see cref="XaDatabase.Source"/> writes outside the current transaction, which gets one warning. The
-/// source cannot see that itself: it is of the driver's class, and plain SQL on it is meant to run outside.
+/// given <see cref="XaDatabase.Source"/> writes outside the current transaction, which gets one warning. The data
+/// source cannot detect that itself, because it is of the driver's class, and plain SQL on it is meant to run outside
+/// the transaction.
 /// </summary>
 internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<KeyValuePair<string, object?>>
 {
@@ -31,14 +32,17 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
     private static volatile Action<StockCommand>? s_inScope;
     private static volatile Action<XaDatabase, string>? s_warn;
 
-    /// <summary>For a source whose enlisting Ccr has turned off, and not the application.</summary>
+    /// <summary>
+    /// Watches a database's data source. Call it if Ccr, and not the application, has turned off the source's
+    /// enlisting.
+    /// </summary>
     public static void Guard(XaDatabase database)
     {
         Sources.AddOrUpdate(database.Source, database);
         _ = Subscription.Value;
     }
 
-    /// <summary>Sets who is told of commands on other connections, and who logs warnings.</summary>
+    /// <summary>Sets the callback for commands on other connections, and the callback that logs warnings.</summary>
     public static void ReportTo(Action<StockCommand> inScope, Action<XaDatabase, string> warn)
     {
         (s_inScope, s_warn) = (inScope, warn);
@@ -50,7 +54,7 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
     {
         if (value.Name == EfCore)
         {
-            value.Subscribe(this, static name => name == Executing); // ends with the listener
+            value.Subscribe(this, static name => name == Executing); // the subscription ends with the listener
         }
     }
 
@@ -125,7 +129,9 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
         && source != EfCoreNames.LinqQuery.Name && source != EfCoreNames.SqlQuery.Name
         && source != EfCoreNames.ValueGenerator.Name && source != EfCoreNames.Migrations.Name;
 
-    /// <summary>True for <see cref="XaConnection.Inner"/> and its lent copies.</summary>
+    /// <summary>
+    /// True for <see cref="XaConnection.Inner"/> and the copies of it that the application has borrowed.
+    /// </summary>
     private static bool IsBranchSession(XaDatabase database, DbConnection connection) =>
         TransactionContext.Begun?.Find(database.Name) is XaBranch own
         && DriverTraits.BackendOf(own.Connection.Inner) == DriverTraits.BackendOf(connection);

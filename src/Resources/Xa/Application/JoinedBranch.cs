@@ -4,10 +4,10 @@ using Ccr.Client;
 
 namespace Ccr.Resources.Xa;
 
-/// <summary>The branch that a <see cref="JoiningConnection"/> has joined, and the transaction that it is in.</summary>
+/// <summary>The branch that a <see cref="JoiningConnection"/> has joined, and the transaction of that branch.</summary>
 /// <param name="connection">The branch's connection.</param>
 /// <param name="scope">The transaction of a TransactionScope; null for an entered action or a service's caller.</param>
-/// <param name="before">The branch that the same connection has joined last.</param>
+/// <param name="before">The branch that the same connection joined before this one.</param>
 internal sealed class JoinedBranch(XaConnection connection, Transaction? scope, JoinedBranch? before = null)
 {
     private readonly TransactionInformation? _information = scope?.TransactionInformation;
@@ -20,10 +20,13 @@ internal sealed class JoinedBranch(XaConnection connection, Transaction? scope, 
 
     public ConnectionSettings Settings { get; } = before?.Find(connection)?.Settings ?? new();
 
-    /// <summary>Null without a scope.</summary>
+    /// <summary>The status of the scope's transaction, or null without a scope.</summary>
     public TransactionStatus? Status => _information is null ? null : ScopeStatus.Of(_information);
 
-    /// <summary>The branches of a scope are undone in the background, and may be open for a moment longer.</summary>
+    /// <summary>
+    /// True once the scope's transaction has ended. Its branches are rolled back in the background, and may be open for
+    /// a moment longer.
+    /// </summary>
     public bool IsScopeOver => Status is not (null or TransactionStatus.Active);
 
     /// <summary>True if the running code works in this branch's transaction.</summary>

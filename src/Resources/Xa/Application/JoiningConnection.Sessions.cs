@@ -10,17 +10,21 @@ internal partial class JoiningConnection
 {
     private LastingSettings? _lasting;
 
-    /// <summary>It was opened again without a Close, as EF Core and Dapper do when they find it closed.</summary>
+    /// <summary>
+    /// True if the connection was opened again without a Close. EF Core and Dapper do that when they find it closed.
+    /// </summary>
     private bool _isReopened;
 
-    /// <summary>True while its DbContext keeps it open. EF Core does not close a connection that is closed.</summary>
+    /// <summary>
+    /// Returns true while the DbContext keeps this connection open. EF Core does not call Close on a closed connection.
+    /// </summary>
     private Func<bool>? _isKeptOpen;
     private bool _wasKeptOpen;
     private bool _isRestoring;
 
     LastingSettings? IStatementOwner.Lasting => _lasting;
 
-    /// <summary>For its next user.</summary>
+    /// <summary>Clears the remembered settings for the connection's next user.</summary>
     public void ForgetSettings()
     {
         _lasting?.Forget();
@@ -36,7 +40,10 @@ internal partial class JoiningConnection
     ValueTask IStatementOwner.BeforeOutsideAsync(IDriverStatement statement, SettingEffects? effects, bool blocks) =>
         _outside.BeforeStatementAsync(statement, effects is { Calls.Count: > 0 }, _transaction?.Pending, blocks);
 
-    /// <summary>Also called at a branch's end, because an interceptor runs before EF Core counts the Open.</summary>
+    /// <summary>
+    /// Records that the DbContext keeps the connection open. It is also called at a branch's end, because an
+    /// interceptor runs before EF Core counts the Open.
+    /// </summary>
     private void NoteKeptOpen()
     {
         if (_lasting is { IsEmpty: false } && !_isReopened && _isKeptOpen?.Invoke() == true)
@@ -45,7 +52,10 @@ internal partial class JoiningConnection
         }
     }
 
-    /// <summary>The branch has ended while this connection is open, and is about to return its session.</summary>
+    /// <summary>
+    /// Reads the settings from the branch's session. The branch has ended while this connection is open, and is about
+    /// to return that session.
+    /// </summary>
     private Task ReadSettingsAsync(SettingsSession session) =>
         _lasting is { NeedsReading: true } lasting && _joined is { Connection.Statements.Settings: { } shared } joined
             ? lasting.ReadAsync(session, name => shared.KeepsValueOf(joined.Settings, name))
@@ -84,7 +94,7 @@ internal partial class JoiningConnection
 
             _lasting?.LeavesSession(isRolledBack: false);
             CloseSession();
-            _isReopened = true; // if it cannot join, the next Open still has the settings
+            _isReopened = true; // if the connection cannot join, the next Open still has the settings
         }
 
         OpenSession(isMoving);
@@ -110,7 +120,10 @@ internal partial class JoiningConnection
         }
     }
 
-    /// <summary>The Close that belongs to a repeated Open leaves the first Open in force.</summary>
+    /// <summary>
+    /// Forgets the settings at a Close, unless that Close belongs to a repeated Open. The first Open is then still in
+    /// effect.
+    /// </summary>
     private void ForgetUnlessReopened()
     {
         if (!_isReopened || !IsOpen)

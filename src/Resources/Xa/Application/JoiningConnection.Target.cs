@@ -9,27 +9,36 @@ internal partial class JoiningConnection
     private JoiningDataSource? _home;
     private Action? _opensUnmanaged;
 
-    /// <summary>The string for work outside a transaction; null for Ccr's data source.</summary>
+    /// <summary>The connection string for work outside a transaction, or null to use Ccr's data source.</summary>
     private string? _otherString;
 
-    /// <summary>Its string names no database of Ccr, so it behaves as the driver's connection does.</summary>
+    /// <summary>
+    /// True if the connection string names no database of Ccr. The connection then behaves like the driver's.
+    /// </summary>
     private bool _isUnmanaged;
 
-    /// <summary>The pool that it uses outside a transaction; null for one of the driver's own.</summary>
+    /// <summary>
+    /// The pool that the connection uses outside a transaction, or null if it uses a pool of the driver.
+    /// </summary>
     public DbDataSource? Pool => _otherString is null ? _database.Source : null;
 
     /// <summary>Is called with each of the driver's connections before it is used, perhaps repeatedly.</summary>
     public Action<DbConnection>? Initialize { get; set; }
 
-    /// <summary>A string for its database with another user, and who is told that a branch ignores it.</summary>
+    /// <summary>
+    /// A connection string for the same database with another user. The callback is notified when a branch ignores that
+    /// user.
+    /// </summary>
     public (string ConnectionString, Action Joins)? OtherUser { get; set; }
 
-    /// <summary>The driver's connection that it uses outside a transaction.</summary>
+    /// <summary>The driver's connection that is used outside a transaction.</summary>
     public DbConnection DriverConnection => _alone;
 
     /// <param name="source">The database that UseCcr was given.</param>
-    /// <param name="opensUnmanaged">Called before it is opened to a database that is not Ccr's.</param>
-    /// <param name="isKeptOpen">True while the context has opened it, and has not closed it.</param>
+    /// <param name="opensUnmanaged">Called before the connection is opened to a database that is not Ccr's.</param>
+    /// <param name="isKeptOpen">
+    /// Returns true while the context has opened the connection, and has not closed it.
+    /// </param>
     public static JoiningConnection ForContext(JoiningDataSource source, Action opensUnmanaged, Func<bool> isKeptOpen)
     {
         JoiningConnection connection = To(source.Database, source.ConnectionString);

@@ -10,7 +10,10 @@ internal sealed class JoiningDataSource(XaDatabase database) : DbDataSource
 
     private static readonly ConditionalWeakTable<XaDatabase, JoiningDataSource> Known = [];
 
-    /// <summary>Without Enlist=false, from which EF Core would conclude that it need not check for a scope.</summary>
+    /// <summary>
+    /// The connection string without Enlist=false. EF Core would conclude from that keyword that it need not check for
+    /// a scope.
+    /// </summary>
     public override string ConnectionString { get; } = WithoutSetting(database.Source.ConnectionString);
 
     /// <summary>The string that the application gave to Ccr, with its password.</summary>
@@ -21,7 +24,10 @@ internal sealed class JoiningDataSource(XaDatabase database) : DbDataSource
 
     public DbProviderFactory Driver => field ??= FindDriver();
 
-    /// <summary>The data source's own settings may differ from the string that it was made from.</summary>
+    /// <summary>
+    /// The targets of both connection strings. The data source's own settings may differ from the string that it was
+    /// made from.
+    /// </summary>
     private string[] Targets => field ??= [TargetOf(FullString), TargetOf(ConnectionString)];
 
     public static JoiningDataSource Of(XaDatabase database) => Known.GetValue(database, static one => new(one));

@@ -4,12 +4,16 @@ using System.Data.Common;
 namespace Ccr.Resources.Xa;
 
 /// <summary>
-/// What all commands and batches of managed connections do: ask the connection for the session, wait for their turn
-/// there, and let the driver execute.
+/// The logic that all commands and batches of managed connections share: get the session from the connection, wait for
+/// their turn in that session, and let the driver execute.
 /// </summary>
-/// <param name="owner">The connection that made it. Null for one from a factory, which takes any connection.</param>
+/// <param name="owner">
+/// The connection that created the command. Null for a command from a factory, which accepts any connection.
+/// </param>
 /// <param name="lent">The driver's connection, for a command that is of the driver's class.</param>
-/// <param name="showsLent">True if its Connection property returns that in the place of the owner.</param>
+/// <param name="showsLent">
+/// True if the command's Connection property returns the driver's connection instead of the owner.
+/// </param>
 internal sealed class ManagedStatement(IStatementOwner? owner, DbConnection? lent = null, bool showsLent = false)
 {
     [ThreadStatic]
@@ -59,7 +63,10 @@ internal sealed class ManagedStatement(IStatementOwner? owner, DbConnection? len
 
     public void MarkDisposed() => _isDisposed = true;
 
-    /// <summary>Npgsql casts the Connection property to its own class here.</summary>
+    /// <summary>
+    /// Cancels the command. During the call, the Connection property returns the driver's connection, because Npgsql
+    /// casts it to its own class.
+    /// </summary>
     public void Cancel()
     {
         SetCancelling(true);
@@ -105,7 +112,10 @@ internal sealed class ManagedStatement(IStatementOwner? owner, DbConnection? len
             Driver, (d, cancel) => d.ExecuteDbDataReaderAsync(Owner!.OpensReader(behavior), cancel), Owner, this,
             cancellation);
 
-    /// <summary>It may have been made before its connection was opened, or in an earlier transaction.</summary>
+    /// <summary>
+    /// Points the command at its connection's current session. The command may have been created before its connection
+    /// was opened, or in an earlier transaction.
+    /// </summary>
     private XaStatements Routed()
     {
         StatementRoute route = Owner?.RouteFor(this)

@@ -6,9 +6,11 @@ using Ccr.Client;
 namespace Ccr.Resources.Xa;
 
 /// <summary>How an engine makes a session read-only.</summary>
-/// <param name="Begin">Executed outside a transaction.</param>
-/// <param name="End">Undoes it.</param>
-/// <param name="InTransaction">For an open transaction. Null if Begin must precede that.</param>
+/// <param name="Begin">Makes the session read-only. It is executed outside a transaction.</param>
+/// <param name="End">Makes the session writable again.</param>
+/// <param name="InTransaction">
+/// Makes an open transaction read-only. Null if Begin must run before the transaction.
+/// </param>
 internal sealed record ReadOnlySql(string Begin, string End, string? InTransaction);
 
 /// <summary>
@@ -26,8 +28,9 @@ internal sealed partial class OutsideStatements(XaDatabase database, DbConnectio
     private ReadOnlySql? ReadOnly => database.Engine.ReadOnly;
 
     /// <summary>
-    /// Rejects a write of a failed attempt's task in another scope's branch. The task reaches that of the retry
-    /// through a connection that both share, and the session cannot be read-only for one statement.
+    /// Rejects a write that a task of a failed attempt makes in another scope's branch. Such a task can reach the
+    /// retry's branch through a connection that both attempts share. That session cannot be made read-only for one
+    /// statement.
     /// </summary>
     public static ValueTask CheckInScopeAsync(string database, IDriverStatement statement, bool callsRoutine) =>
         EscapedWrites.AreWatched && CodeOf(statement) is var code
@@ -35,7 +38,7 @@ internal sealed partial class OutsideStatements(XaDatabase database, DbConnectio
             ? EscapedWrites.CheckAsync(database)
             : default;
 
-    /// <summary>Called in the statement's turn.</summary>
+    /// <summary>Called before a statement, while that statement has exclusive use of the session.</summary>
     public async ValueTask BeforeStatementAsync(
         IDriverStatement statement, bool callsRoutine, DbTransaction? transaction, bool blocks)
     {
@@ -92,7 +95,7 @@ internal sealed partial class OutsideStatements(XaDatabase database, DbConnectio
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e))
         {
-            // It is broken, or has an open reader. The driver resets it.
+            // The connection is broken, or has an open reader. The driver resets it.
         }
     }
 
@@ -109,7 +112,7 @@ internal sealed partial class OutsideStatements(XaDatabase database, DbConnectio
     [GeneratedRegex($@"{Start}(BEGIN|START)\b", Options)]
     private static partial Regex Beginning();
 
-    /// <summary>It would end the read-only transaction.</summary>
+    /// <summary>Matches a statement that would end the read-only transaction.</summary>
     [GeneratedRegex($@"{Start}(COMMIT|ROLLBACK|END|ABORT)\b", Options)]
     private static partial Regex Ending();
 
@@ -123,7 +126,7 @@ internal sealed partial class OutsideStatements(XaDatabase database, DbConnectio
     [GeneratedRegex($@"{Start}{Verbs}\b", Options)]
     private static partial Regex WritingStatement();
 
-    /// <summary>Not in a name, a function's call or a locking clause.</summary>
+    /// <summary>Matches a keyword of a write, except in a name, a function call or a locking clause.</summary>
     [GeneratedRegex($@"(?<![.@:]|\b(FOR|KEY|SHOW)\s+)\b({Verbs}\b(?!\s*\()|(INTO|EXEC|EXECUTE)\b)", Options)]
     private static partial Regex WritingWord();
 

@@ -16,11 +16,15 @@ internal sealed partial class OwnSession(DbConnection connection, bool keepsSett
     private bool _hasState;
     private string? _lastSql;
 
-    /// <summary>Settings, temporary tables or locks, which the session of a branch would not have.</summary>
+    /// <summary>
+    /// True if the session has settings, temporary tables or locks, which the session of a branch would not have.
+    /// </summary>
     public bool HasState => _hasState
         || (_lastSql is { } sql && (TakesResource().IsMatch(sql) || (!keepsSettings && Sets().IsMatch(sql))));
 
-    /// <summary>It was last opened to see whether the database exists, or could not be opened.</summary>
+    /// <summary>
+    /// True if the connection was last opened only to test whether the database exists, or could not be opened.
+    /// </summary>
     public bool WasProbed { get; set; }
 
     public void Opens() => WasProbed = true;
@@ -38,7 +42,10 @@ internal sealed partial class OwnSession(DbConnection connection, bool keepsSett
         (_hasState, _lastSql) = (false, null);
     }
 
-    /// <summary>EF Core does this after a migration, but only on a connection of Npgsql's own class.</summary>
+    /// <summary>
+    /// Reloads Npgsql's types if a statement has created one. EF Core does this after a migration, but only on a
+    /// connection of Npgsql's own class.
+    /// </summary>
     public void ReloadNewTypes()
     {
         if (!_hasNewTypes || connection.State != ConnectionState.Open)

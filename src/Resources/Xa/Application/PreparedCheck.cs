@@ -1,9 +1,9 @@
 namespace Ccr.Resources.Xa;
 
-/// <summary>Asks a database whether the second phase of a transaction is over there.</summary>
+/// <summary>Checks whether the second phase of a transaction has ended in a database.</summary>
 internal static class PreparedCheck
 {
-    /// <summary>True if no prepared branch matches. False also if the database does not answer.</summary>
+    /// <summary>True if no prepared branch matches. False also if the database does not respond.</summary>
     public static async Task<bool> IsGoneAsync(XaDatabase database, Func<PreparedBranch, bool> matches)
     {
         try
@@ -16,7 +16,7 @@ internal static class PreparedCheck
         }
         catch (Exception)
         {
-            return false; // the caller asks again, and must not fail a transaction that has committed
+            return false; // the caller checks again, and must not fail a transaction that has committed
         }
     }
 }

@@ -5,7 +5,8 @@ namespace Ccr.Resources.Xa;
 
 /// <summary>
 /// The open transactions of all connections that share a branch's session. They are savepoints on one stack, so a
-/// rollback undoes every later statement, also those of other connections. Used only during a statement's turn.
+/// rollback undoes every later statement, also those of other connections. Only the statement that has exclusive use of
+/// the session may use this class.
 /// </summary>
 internal sealed class SavepointStack(string database)
 {
@@ -15,10 +16,13 @@ internal sealed class SavepointStack(string database)
     /// <summary>Set once RunInSavepointAsync has used the session.</summary>
     public UnitOfWork? Unit { get; set; }
 
-    /// <summary>The latest transaction that is open. It may be read outside a turn.</summary>
+    /// <summary>The latest open transaction. It may be read without exclusive use of the session.</summary>
     public XaTransaction? Innermost => Array.FindLast(_open.ToArray(), static one => one is { HasEnded: false });
 
-    /// <summary>The statements of a lent connection are not seen, so one that is in use counts as working.</summary>
+    /// <summary>
+    /// Adds a transaction. Ccr does not see the statements of a borrowed driver connection, so such a connection counts
+    /// as working until it is disposed of.
+    /// </summary>
     public void Push(XaTransaction part)
     {
         _lent?.RemoveAll(LentConnection.IsDisposed);
@@ -50,7 +54,7 @@ internal sealed class SavepointStack(string database)
         return other;
     }
 
-    /// <summary>A connection executes a statement.</summary>
+    /// <summary>Records that a connection executes a statement.</summary>
     public void Executes(IStatementOwner? owner)
     {
         Unit?.NoteWork();
@@ -60,7 +64,10 @@ internal sealed class SavepointStack(string database)
         }
     }
 
-    /// <summary>False if the savepoint has to stay, because its release would remove another connection's.</summary>
+    /// <summary>
+    /// Ends a transaction. Returns false if its savepoint has to stay, because releasing it would remove another
+    /// connection's savepoint.
+    /// </summary>
     public bool Commit(XaTransaction part)
     {
         if (IsBelowOthers(part))
@@ -73,7 +80,7 @@ internal sealed class SavepointStack(string database)
         return true;
     }
 
-    /// <summary>Removes it and all later ones.</summary>
+    /// <summary>Removes a transaction and all later ones.</summary>
     public void Pop(XaTransaction part)
     {
         if (_open.IndexOf(part) is >= 0 and int at)

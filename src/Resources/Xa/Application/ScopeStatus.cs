@@ -6,8 +6,8 @@ namespace Ccr.Resources.Xa;
 internal static class ScopeStatus
 {
     /// <summary>
-    /// The runtime reads the status without the transaction's lock. It throws while another thread enlists a
-    /// coordinator or promotes the transaction. Only an active transaction allows either.
+    /// .NET reads the status without the transaction's lock. The read throws while another thread enlists a coordinator
+    /// or promotes the transaction. Only an active transaction allows either.
     /// </summary>
     public static TransactionStatus Of(TransactionInformation transaction)
     {

@@ -8,7 +8,7 @@ internal sealed class UndoneStatements
 {
     private readonly List<(string Name, int Position)> _savepoints = [];
 
-    /// <summary>Where the undone ranges begin and end, in turns and in ascending order.</summary>
+    /// <summary>The start and end positions of the undone ranges, alternating and in ascending order.</summary>
     private readonly List<int> _bounds = [];
 
     public void Save(string name, int position) => _savepoints.Add((name, position));

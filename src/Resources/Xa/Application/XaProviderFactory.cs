@@ -17,7 +17,10 @@ internal sealed class XaProviderFactory(DbProviderFactory driver) : DbProviderFa
     /// <inheritdoc/>
     public override bool CanCreateDataAdapter => driver.CanCreateDataAdapter;
 
-    /// <summary>The drivers' factories are sealed, so code that tests for their class needs the switch.</summary>
+    /// <summary>
+    /// Returns the factory for a session's driver. The drivers' factories are sealed, so code that tests for their
+    /// class needs the AppContext switch.
+    /// </summary>
     public static DbProviderFactory? Of(DbConnection session) =>
         DbProviderFactories.GetFactory(session) is not { } driver ? null
         : AppContext.TryGetSwitch("Ccr.Resources.Xa.UseDriverFactory", out bool isOn) && isOn ? driver

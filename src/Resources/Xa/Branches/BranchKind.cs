@@ -19,26 +19,28 @@ internal abstract class BranchKind(XaBranch branch)
 
     public abstract ValueTask BeginAsync(CancellationToken cancellation);
 
-    /// <summary>Commits it as the only branch that has changed anything.</summary>
+    /// <summary>Commits the branch as the only one that has changed anything.</summary>
     public abstract ValueTask<AloneEnd> CommitAloneAsync(CancellationToken cancellation);
 
-    /// <summary>The same for a thread that waits anyway.</summary>
+    /// <summary>Like <see cref="CommitAloneAsync"/>, for a thread that blocks anyway.</summary>
     public virtual AloneEnd CommitAlone() => Blocking.Run(CommitAloneAsync(CancellationToken.None));
 
-    /// <summary>Commits it together with the decision about the other branches (ADR 0012).</summary>
+    /// <summary>Commits the branch together with the decision about the other branches (ADR 0012).</summary>
     public abstract ValueTask<AloneEnd> DecideAsync(Guid action, CancellationToken cancellation);
 
-    /// <summary>No statement of the application is running.</summary>
+    /// <summary>Rolls the branch back. No statement of the application is running.</summary>
     public abstract ValueTask<DoneEnd> RollbackAsync(CancellationToken cancellation);
 
     protected static string TextOf(object? statement) => statement is DbBatch batch
         ? string.Join(';', batch.BatchCommands.Select(one => one.CommandText))
         : (statement as DbCommand)?.CommandText ?? "";
 
-    /// <summary>Reads the decision on another connection. If there is none, it writes a fence.</summary>
+    /// <summary>Reads the decision on another connection. If there is none, it writes an abort marker.</summary>
     protected abstract Task<bool?> SettleAsync(Guid action, OutcomeQuestion question, CancellationToken cancel);
 
-    /// <summary>The response to the deciding commit was lost, so the table of decisions is asked.</summary>
+    /// <summary>
+    /// Queries the table of decisions for the outcome, after the response to the deciding commit was lost.
+    /// </summary>
     protected async ValueTask<AloneEnd> AskAsync(Guid action, Refusal? why, CancellationToken cancellation)
     {
         OutcomeQuestion question = new(branch);

@@ -5,26 +5,26 @@ namespace Ccr.Resources.Xa;
 
 /// <summary>Finds the outcome of a one-phase commit whose response was lost, by its transaction ID (SEM-5).</summary>
 /// <param name="branch">The branch, which has released its connection.</param>
-/// <param name="commit">What the server said before the commit.</param>
+/// <param name="commit">What the server returned before the commit.</param>
 /// <param name="sent">The timestamp of the commit.</param>
-/// <param name="before">The last look at the server before the commit, if it has had a standby.</param>
+/// <param name="before">The last reading of the server before the commit, if the server has had a standby.</param>
 internal sealed class LostCommit(XaBranch branch, OnePhaseResult commit, long sent, ServerLook? before)
 {
     private readonly OutcomeQuestion _question = new(branch);
 
     private XaDialect Dialect => branch.Where.Dialect;
 
-    /// <summary>Null: the outcome is unknown.</summary>
+    /// <summary>Returns whether the transaction has committed, or null if the outcome is unknown.</summary>
     public async Task<bool?> AskAsync(CancellationToken cancellation) => commit.Note.Xid == 0 ? null
         : (await _question.RepeatAsync(AskOnceAsync, cancellation).ConfigureAwait(false))?.Committed;
 
     private Task<AloneEnd?> AskOnceAsync(CancellationToken cancel) =>
         _question.OpenAsync(cancel).UseAsync(other => AskAsync(other, cancel));
 
-    /// <summary>Null: the transaction has not ended yet.</summary>
+    /// <summary>Queries the outcome once. Returns null if the transaction has not ended yet.</summary>
     private async Task<AloneEnd?> AskAsync(DbConnection other, CancellationToken cancel)
     {
-        // A proxy can still lead to the demoted primary. That rejects the look, because it is a standby.
+        // A proxy can still lead to the demoted primary. That server rejects this query, because it is a standby.
         ServerLook? now = before is null ? null : await Dialect.LookAsync(other, cancel).ConfigureAwait(false);
         TransactionFate fate = await Dialect.SettleAsync(other, commit.Note.Xid, cancel).ConfigureAwait(false);
         if (fate == TransactionFate.InProgress)
@@ -48,8 +48,9 @@ internal sealed class LostCommit(XaBranch branch, OnePhaseResult commit, long se
     }
 
     /// <summary>
-    /// A standby that has replayed the transaction's writes does not reuse its ID. One that has not replayed them lacks
-    /// the commit too, whatever the ID says there.
+    /// Returns the outcome on a promoted standby. A standby that has replayed the transaction's writes does not reuse
+    /// the transaction's ID. A standby that has not replayed them also lacks the commit, whatever status the ID has
+    /// there.
     /// </summary>
     private bool? AfterPromotion(TransactionFate fate, ServerLook now) => fate == TransactionFate.Unknown ? null
         : fate == TransactionFate.Committed && now.Replayed >= commit.Position;

@@ -14,10 +14,10 @@ internal sealed partial class OnePhaseBranch(XaBranch branch, OutcomeTable table
     private Exception? _lastError;
     private bool _mayHaveEnded;
 
-    /// <summary>Null until it has begun.</summary>
+    /// <summary>The local transaction's session. Null until the branch has begun.</summary>
     public LocalSession? Session { get; private set; }
 
-    /// <summary>Null unless it may write.</summary>
+    /// <summary>The database's state as a decider. Null unless the branch may write.</summary>
     public DeciderState? Decider { get; private set; }
 
     private Refusal WhyEnded => _state == LocalState.Unknown
@@ -46,7 +46,10 @@ internal sealed partial class OnePhaseBranch(XaBranch branch, OutcomeTable table
         }
     }
 
-    /// <summary>Some drivers would execute it outside any transaction, if the server has ended this one.</summary>
+    /// <summary>
+    /// Rejects a statement if the server has ended the transaction. Some drivers would execute the statement outside
+    /// any transaction.
+    /// </summary>
     public async ValueTask<bool> BeforeStatementAsync(
         object? statement, IStatementOwner? owner, bool blocks, CancellationToken cancellation)
     {
@@ -75,7 +78,10 @@ internal sealed partial class OnePhaseBranch(XaBranch branch, OutcomeTable table
         return true;
     }
 
-    /// <summary>Errors while rows are read do not pass through Ccr.</summary>
+    /// <summary>
+    /// Records that the transaction may end unnoticed, because errors during the reading of rows do not pass through
+    /// Ccr.
+    /// </summary>
     public void OpenedReader() => _mayHaveEnded = true;
 
     public void NoteError(Exception error)
@@ -107,7 +113,7 @@ internal sealed partial class OnePhaseBranch(XaBranch branch, OutcomeTable table
         return _state == LocalState.Unknown ? DoneEnd.Hazard(WhyEnded.Text) : DoneEnd.RolledBack;
     }
 
-    /// <summary>False if the session may still have a transaction.</summary>
+    /// <summary>Ends the local transaction. Returns false if the session may still have a transaction.</summary>
     public async Task<bool> EndAsync()
     {
         try
@@ -133,14 +139,16 @@ internal sealed partial class OnePhaseBranch(XaBranch branch, OutcomeTable table
     protected override Task<bool?> SettleAsync(Guid action, OutcomeQuestion question, CancellationToken cancel) =>
         table.SettleAsync(action, Decider!.Number, cancel);
 
-    /// <summary>Some engines commit before DDL.</summary>
+    /// <summary>Matches statements that may commit. Some engines commit before DDL.</summary>
     [GeneratedRegex(@"\b(COMMIT|CALL|EXEC|EXECUTE|CREATE|ALTER|DROP|TRUNCATE)\b", RegexOptions.IgnoreCase)]
     private static partial Regex MayCommit();
 
     [GeneratedRegex(@"(^|;)\s*(--.*\n\s*)*(INSERT|UPDATE|DELETE|MERGE)\s", RegexOptions.IgnoreCase)]
     private static partial Regex Writes();
 
-    /// <summary>Null while the transaction is the one that was begun.</summary>
+    /// <summary>
+    /// Returns why the transaction has ended, or null while the session is still in the transaction that was begun.
+    /// </summary>
     private async ValueTask<Refusal?> CheckAsync(bool isInDoubt, bool blocks)
     {
         try
@@ -165,7 +173,7 @@ internal sealed partial class OnePhaseBranch(XaBranch branch, OutcomeTable table
         Refusal? why = await CheckAsync(isInDoubt: true, blocks: false).ConfigureAwait(false);
         if (_state == LocalState.Unknown && action is not null)
         {
-            return new AloneEnd(false, why) { IsDeclined = true }; // its rollback reports the damage
+            return new AloneEnd(false, why) { IsDeclined = true }; // the branch's rollback reports the damage
         }
 
         why ??= action is { } key ? await WriteDecisionAsync(key).ConfigureAwait(false) : null;
@@ -197,7 +205,7 @@ internal sealed partial class OnePhaseBranch(XaBranch branch, OutcomeTable table
         }
         catch (Exception e)
         {
-            // Recovery has written a fence, or the tables were replaced. Neither stops the next transaction.
+            // Recovery has written an abort marker, or the tables were replaced. Neither stops the next transaction.
             table.CheckAgain();
             return Of(new Refusal(RefusalCode.RetryLater, $"The decision could not be stored. {e.Message}"), e);
         }

@@ -45,7 +45,10 @@ internal sealed partial class TwoPhaseBranch
             : await question.OpenAsync(cancel).UseAsync(other => Store.SettleAsync(other, action, cancel))
                 .ConfigureAwait(false);
 
-    /// <summary>Where the table is the cause, the next action does without it, and so is worth trying.</summary>
+    /// <summary>
+    /// Returns the error for a failed decision. If the decision table is the cause, the next action avoids that table,
+    /// so a retry is worthwhile.
+    /// </summary>
     private Refusal AfterRefusal(OnePhaseResult result)
     {
         TableFault fault = Store.FaultOf(result.Exception);

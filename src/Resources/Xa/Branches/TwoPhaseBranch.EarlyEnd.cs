@@ -13,7 +13,9 @@ internal sealed partial class TwoPhaseBranch
 
     private bool _hasOwnCommit, _hasSeenEnd, _hasRefusedEnd;
 
-    /// <summary>Null unless a rollback now may leave work of this branch committed.</summary>
+    /// <summary>
+    /// The damage to report if a rollback now may leave work of this branch committed. Otherwise null.
+    /// </summary>
     public DoneEnd? Damage =>
         _hasOwnCommit || (IsEndedByApplication && !_hasSeenEnd) ? DoneEnd.Hazard(OwnCommit) : null;
 
@@ -27,7 +29,7 @@ internal sealed partial class TwoPhaseBranch
         bool ends = Database.Engine.EndsTransaction(text);
         if (Database.IsOnePhase)
         {
-            // Its decision would be stored without the work, or after it.
+            // After an early end, the branch's decision would be stored without the work, or after it.
             _hasRefusedEnd |= ends;
             ThrowIfEndWasRefused();
             return;

@@ -5,7 +5,10 @@ namespace Ccr.Resources.Xa;
 /// <content>Finds the outcome of a branch whose end was not answered.</content>
 internal sealed partial class TwoPhaseBranch
 {
-    /// <summary>A branch that is still prepared proves that nobody has carried out a commit decision.</summary>
+    /// <summary>
+    /// Repeats the rollback on another connection. A branch that is still prepared proves that nobody has carried out a
+    /// commit decision.
+    /// </summary>
     public async Task<Client.BranchEnd> RollbackAgainAsync()
     {
         OutcomeQuestion question = new(Branch);
@@ -18,7 +21,7 @@ internal sealed partial class TwoPhaseBranch
             .UseAsync(other => Dialect.RollbackPreparedAsync(other, _name, cancel)).ConfigureAwait(false)).End switch
         {
             BranchEnd.Done => Client.BranchEnd.RolledBack,
-            BranchEnd.Absent => Client.BranchEnd.HandedOver, // the manager finds out how it has ended
+            BranchEnd.Absent => Client.BranchEnd.HandedOver, // the manager finds out how the branch has ended
             _ => null,
         };
     }
@@ -40,7 +43,8 @@ internal sealed partial class TwoPhaseBranch
     }
 
     /// <summary>
-    /// The prepared branch's fate by the connection that it was worked in. Behind a pooler that may lead elsewhere now.
+    /// Queries the prepared branch's outcome on the branch's own connection. Behind a pooler, that connection may lead
+    /// elsewhere by now.
     /// </summary>
     private async ValueTask<TransactionFate> FateAsync(CancellationToken cancellation)
     {
@@ -59,7 +63,10 @@ internal sealed partial class TwoPhaseBranch
         }
     }
 
-    /// <summary>Somebody else has committed the branch. The decision is needed until the standbys have that.</summary>
+    /// <summary>
+    /// Waits for the standbys after somebody else has committed the branch. The decision is needed until the standbys
+    /// have that commit.
+    /// </summary>
     private async ValueTask<Client.BranchEnd> CommittedByOtherAsync(CancellationToken cancellation)
     {
         try

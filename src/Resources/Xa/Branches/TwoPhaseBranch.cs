@@ -6,7 +6,10 @@ using DoneEnd = Ccr.Client.BranchEnd;
 
 namespace Ccr.Resources.Xa;
 
-/// <summary>A branch in an engine that can prepare. One that was added as one-phase is only never asked to.</summary>
+/// <summary>
+/// A branch in an engine that can prepare. A database that was added as one-phase uses this class too, but is never
+/// prepared.
+/// </summary>
 internal sealed partial class TwoPhaseBranch(XaBranch branch, DriverUse use) : BranchKind(branch)
 {
     private static readonly Refusal LostBefore = new(RefusalCode.AssociationLost,
@@ -21,7 +24,10 @@ internal sealed partial class TwoPhaseBranch(XaBranch branch, DriverUse use) : B
 
     private XaDialect Dialect => Database.Dialect;
 
-    /// <summary>Only before it begins, or before it is prepared if <see cref="XaDialect.NamesAtPrepare"/>.</summary>
+    /// <summary>
+    /// Names the branch. Call it only before the branch begins, or before it is prepared if
+    /// <see cref="XaDialect.NamesAtPrepare"/>.
+    /// </summary>
     public void SetName(XaName name)
     {
         try
@@ -33,7 +39,7 @@ internal sealed partial class TwoPhaseBranch(XaBranch branch, DriverUse use) : B
         }
         catch (XaNameException) when (name.DecidedBy != 0)
         {
-            SetName(name with { DecidedBy = 0, DeciderOrigin = null }); // it has no room, so the manager decides
+            SetName(name with { DecidedBy = 0, DeciderOrigin = null }); // no room for a decider: the manager decides
         }
     }
 
@@ -45,7 +51,7 @@ internal sealed partial class TwoPhaseBranch(XaBranch branch, DriverUse use) : B
         _use = _use with { Transaction = own };
         if (Dialect.MayLoseOnePhase(Inner))
         {
-            Database.Decider.Refused(); // it may have been another server when its table was checked
+            Database.Decider.Refused(); // the decision table may have been checked on another server
         }
     }
 
@@ -156,8 +162,8 @@ internal sealed partial class TwoPhaseBranch(XaBranch branch, DriverUse use) : B
             Branch.Action, Database, Inner, _name is "" ? Dialect.NativeName(Branch.Name) : _name, error);
 
     /// <summary>
-    /// MySQL and MariaDB keep no outcome of a one-phase commit, so a session that is known to be closed must not get
-    /// one.
+    /// False if the session is known to be closed. Such a session must not get a one-phase commit, because MySQL and
+    /// MariaDB keep no outcome of it.
     /// </summary>
     private async ValueTask<bool> IsReadyToCommitAloneAsync() => await Branch.IsReadyToEndAsync().ConfigureAwait(false)
         && !(Dialect.IsSilentWhileIdle && DriverTraits.SocketOf(Inner) is { SafeHandle.IsClosed: false } socket

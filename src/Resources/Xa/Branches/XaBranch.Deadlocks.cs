@@ -12,7 +12,9 @@ public sealed partial class XaBranch
     private Task? _interruption;
     private volatile bool _isTerminated;
 
-    /// <summary>False if the server's views cannot be matched with it. A pooler hides the backend's number.</summary>
+    /// <summary>
+    /// False if the branch cannot be found in the server's lock views. A pooler hides the backend's number.
+    /// </summary>
     internal bool IsVisible =>
         Stage != BranchStage.Over && !_isTerminated && ServerIds.Backend != 0 && !Where.Sessions.Pins;
 
@@ -23,7 +25,10 @@ public sealed partial class XaBranch
             ? Connection.Statements.Count + 1
         : 0;
 
-    /// <summary>Its names in a <see cref="LockWait"/>. PostgreSQL's prepared transactions have no backend.</summary>
+    /// <summary>
+    /// The branch's names in a <see cref="LockWait"/>: its backend and its transaction ID. PostgreSQL's prepared
+    /// transactions have no backend.
+    /// </summary>
     internal string[] LockOwners =>
     [
         ServerIds.Backend.ToString(CultureInfo.InvariantCulture),

@@ -4,9 +4,9 @@ using Ccr.Client;
 namespace Ccr.Resources.Xa;
 
 /// <summary>
-/// Tells whether EF Core is the caller. Its provider for PostgreSQL does not check the ambient transaction on a
-/// connection that shows Enlist=false, so the connection makes those checks (docs/adr/0018). It reads the stack, which
-/// is slow, so it is asked only in rare states.
+/// Detects whether EF Core is the caller. EF Core's provider for PostgreSQL does not check the ambient transaction on a
+/// connection that shows Enlist=false, so the connection makes those checks (docs/adr/0018). This class reads the
+/// stack, which is slow, so it is used only in rare states.
 /// </summary>
 internal static class EfCoreCaller
 {
@@ -19,7 +19,10 @@ internal static class EfCoreCaller
     public static bool IsMigrating =>
         Types().Any(type => type.StartsWith($"{EfCore}Migrations.", StringComparison.Ordinal));
 
-    /// <summary>The providers cast the connection to the driver's class next, to create or drop the database.</summary>
+    /// <summary>
+    /// Throws if EF Core is about to create or drop the database. Its providers would cast the connection to the
+    /// driver's class next.
+    /// </summary>
     public static void ThrowIfAdministering(string database)
     {
         if (new StackTrace(fNeedFileInfo: false).GetFrames().Select(DiagnosticMethodInfo.Create).Any(method =>

@@ -4,11 +4,12 @@ using Ccr.Protocol.Messages;
 namespace Ccr.Resources.Xa;
 
 /// <summary>
-/// A statement's wait for a lock, or a full pool, in the search for cycles across services (ADR 0029). It starts a
-/// chain, and extends the chains of the transactions that it waits for. Its own chain comes back only in a cycle.
+/// A statement's wait for a lock or for a full pool, in the search for cycles across services (ADR 0029). Each wait
+/// starts a chain, and extends the chains of the transactions that it waits for. Its own chain comes back only in a
+/// cycle.
 /// </summary>
-/// <param name="id">Identifies it in the steps of all processes.</param>
-/// <param name="isPool">True for a pool.</param>
+/// <param name="id">Identifies the wait in the steps of all processes.</param>
+/// <param name="isPool">True if the wait is for a pool.</param>
 internal sealed class ChainedWait(long id, bool isPool)
 {
     private WaitChain[] _passing = [];
@@ -17,7 +18,7 @@ internal sealed class ChainedWait(long id, bool isPool)
 
     public long Id => id;
 
-    /// <summary>Its own chain, while that shows a deadlock.</summary>
+    /// <summary>The wait's own chain, while that chain shows a deadlock.</summary>
     public WaitChain? Cycle { get; private set; }
 
     /// <summary>The error for the transaction at the origin of a cycle of locks.</summary>
@@ -40,15 +41,17 @@ internal sealed class ChainedWait(long id, bool isPool)
             .DistinctBy(chain => chain.Steps[0].Wait).Take(Limits.WaitChainsMax),
     ];
 
-    /// <summary>Takes the result of one round.</summary>
-    /// <param name="ofHolders">The chains of those that it waits for, from before the wait was read.</param>
+    /// <summary>Processes the result of one round.</summary>
+    /// <param name="ofHolders">
+    /// The chains of the transactions that this wait is for. They date from before the wait was read.
+    /// </param>
     public void Observe(IEnumerable<WaitChain> ofHolders)
     {
         ILookup<bool, WaitChain> isOwn = ofHolders.ToLookup(chain => chain.Steps[0].Wait == id);
         WaitChain? returned = Select(isOwn[true]).FirstOrDefault();
 
-        // An extra connection ends a cycle through a pool, so no lock's chain passes one. A likely victim passes none
-        // either, because its rollback ends the other cycles through it too.
+        // An extra connection ends a cycle through a pool, so a pool's wait passes on no chain of a lock. A likely
+        // victim does not pass them on either, because its rollback also ends the other cycles through it.
         bool passesLocks = !isPool && returned is null;
         _passing = Select(isOwn[false].Where(chain => (chain.IsOfPool || passesLocks)
             && chain.Steps.Count < Limits.WaitStepsMax && chain.Steps.All(step => step.Wait != id)));
@@ -63,7 +66,7 @@ internal sealed class ChainedWait(long id, bool isPool)
             .Prepend(new WaitChain([step], isPool, Began: 0, _lap));
     }
 
-    /// <summary>A name as a step has it.</summary>
+    /// <summary>Truncates a name to the length that a step allows.</summary>
     public static string Clip(string name) => name[..Math.Min(name.Length, Limits.WaitNameCharactersMax)];
 
     /// <summary>

@@ -5,9 +5,9 @@ namespace Ccr.Resources.Xa;
 
 /// <summary>
 /// Ends deadlocks across databases (SEM-12, ADR 0029). While a transaction with several sessions has a slow statement,
-/// each round reads the servers' lock waits, and tells the other replicas whose sessions are involved. A process rolls
-/// back only its own transactions, and only for a cycle that two rounds have shown. <see cref="ServiceDeadlocks"/>
-/// uses the same rounds for cycles through calls to services.
+/// each round reads the servers' lock waits, and publishes to the other replicas which transactions own the sessions
+/// involved. A process rolls back only its own transactions, and only for a cycle that two rounds have shown.
+/// <see cref="ServiceDeadlocks"/> uses the same rounds for cycles through calls to services.
 /// </summary>
 internal sealed class DeadlockDetector
 {
@@ -19,7 +19,9 @@ internal sealed class DeadlockDetector
     /// <summary>The next waiter for the victim's row often deadlocks too, so rounds are frequent for a while.</summary>
     private const int AlertMs = 5_000, AlertPauseMs = 10;
 
-    /// <summary>The reports that other processes have sent in the same tick have usually arrived by then.</summary>
+    /// <summary>
+    /// After this delay, the reports that other processes have sent in the same tick have usually arrived.
+    /// </summary>
     private const int RelayMs = 60;
 
     private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(1);
@@ -118,7 +120,7 @@ internal sealed class DeadlockDetector
         await RepliesAsync([.. requests, .. TerminateLateVictims(open)]);
     }
 
-    /// <summary>Tells other processes of the waits, and stops the victims that the roots have confirmed.</summary>
+    /// <summary>Sends the waits to other processes, and stops the victims that the roots have confirmed.</summary>
     private List<Task> Announce()
     {
         _services.Send();
@@ -279,7 +281,10 @@ internal sealed class DeadlockDetector
                select (session, reported[(session.Database, backend)]),
         ];
 
-    /// <summary>Code that catches the victim's error and stays in its scope would keep the locks.</summary>
+    /// <summary>
+    /// Terminates the sessions of victims that have not rolled back in time. Code that catches the victim's error and
+    /// stays in its scope would otherwise keep the locks.
+    /// </summary>
     private IEnumerable<Task> TerminateLateVictims(ILookup<OpenTransaction, WatchedSession> open)
     {
         foreach ((OpenTransaction victim, long chosenAtMs) in _victims)

@@ -33,7 +33,7 @@ internal interface ILockViews : IAsyncDisposable
     /// <summary>Returns what the detectors of other processes have published in this database.</summary>
     Task<IEnumerable<byte[]>> ReadPublishedAsync();
 
-    /// <summary>Replaces what this detector has published. It disappears with the connection.</summary>
+    /// <summary>Replaces what this detector has published. The content disappears with the connection.</summary>
     Task PublishAsync(byte[] content);
 
     /// <summary>Cancels the running statement of a backend.</summary>

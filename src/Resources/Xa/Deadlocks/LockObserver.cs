@@ -24,7 +24,7 @@ internal sealed class LockObserver(XaDatabase database, Action<string> log)
 
     public bool IsCached => _views is { IsCached: true };
 
-    /// <summary>Null if the database could not be read.</summary>
+    /// <summary>Reads the database's lock waits. Returns null if the database could not be read.</summary>
     public async Task<LockReading?> ReadAsync()
     {
         LockReading? reading = null;
@@ -68,7 +68,7 @@ internal sealed class LockObserver(XaDatabase database, Action<string> log)
         }
         catch (Exception e)
         {
-            bool isDenied = e is DbException { SqlState: ['4', '2', ..] } violation // the class of access rules
+            bool isDenied = e is DbException { SqlState: ['4', '2', ..] } violation // access rule violations
                 && !database.Engine.IsTooManyConnections(violation);
             _retryAtMs = Environment.TickCount64 + (isDenied ? DeniedRetryMs : RetryMs);
             if (isDenied && !database.HasLoggedLockViews)

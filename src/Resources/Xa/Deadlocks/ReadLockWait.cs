@@ -7,10 +7,10 @@ namespace Ccr.Resources.Xa;
 /// its other branches by then, and may be in another process.
 /// </summary>
 /// <param name="Reader">The transaction.</param>
-/// <param name="Branch">Its read-only branch in that database.</param>
+/// <param name="Branch">The transaction's read-only branch in that database.</param>
 internal sealed record ReadLockWait(OpenTransaction Reader, XaBranch Branch)
 {
-    /// <summary>Null unless the ticket may have such a lock.</summary>
+    /// <summary>Returns the wait if the ticket may hold such a read lock, and otherwise null.</summary>
     public static ReadLockWait? Of(PoolTicket ticket) =>
         ticket.Branch is { IsReadOnly: true, IsActive: true, Where.Local.HasOneWriter: true } branch
             ? new(ticket.Transaction, branch)
@@ -35,7 +35,7 @@ internal sealed record ReadLockWait(OpenTransaction Reader, XaBranch Branch)
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e))
         {
-            return false; // the next round asks again
+            return false; // the next round checks again
         }
     }
 }

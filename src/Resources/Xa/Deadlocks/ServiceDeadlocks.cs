@@ -9,7 +9,7 @@ namespace Ccr.Resources.Xa;
 /// </summary>
 internal sealed class ServiceDeadlocks
 {
-    /// <summary>A root of release 0.4.0 never answers.</summary>
+    /// <summary>How long a service waits for the root's response. A root of release 0.4.0 never responds.</summary>
     private static readonly TimeSpan RootTimeout = TimeSpan.FromMilliseconds(200);
 
     private readonly Dictionary<OpenTransaction, TransactionPart> _parts = [];
@@ -31,8 +31,8 @@ internal sealed class ServiceDeadlocks
         select (part.Transaction, new Refusal(RefusalCode.Deadlock, error), part.HasProposed);
 
     /// <summary>
-    /// Makes the victim of a cycle within one application. A service tells the root first. Its error response could
-    /// otherwise overtake the reason, and the caller would not retry.
+    /// Makes a transaction the victim of a cycle within one application. A service notifies the root first. The
+    /// service's error response could otherwise overtake the reason, and the caller would not retry.
     /// </summary>
     public static async Task<bool> TryMakeVictimAsync(OpenTransaction victim, Refusal why)
     {
@@ -45,7 +45,7 @@ internal sealed class ServiceDeadlocks
         return victim.TryMakeVictim(why);
     }
 
-    /// <summary>Takes the reports that have arrived. A round does this before it reads the servers.</summary>
+    /// <summary>Processes the reports that have arrived. A round does this before it reads the servers.</summary>
     public void Receive()
     {
         lock (OpenTransaction.Lock)
@@ -71,7 +71,7 @@ internal sealed class ServiceDeadlocks
 
     /// <summary>True if a cycle across services may pass through the locks of this transaction.</summary>
     /// <param name="sessions">The transaction and its sessions.</param>
-    /// <param name="slowSinceMs">A wait that began until then is slow.</param>
+    /// <param name="slowSinceMs">A wait that began at or before this time is slow.</param>
     public bool IsSuspect(IGrouping<OpenTransaction, WatchedSession> sessions, long slowSinceMs) =>
         ((HasWaits || sessions.Key.HasOtherParts) && sessions.Any(one => IsSlow(one, slowSinceMs)))
         || (_parts.TryGetValue(sessions.Key, out TransactionPart? part) && part.WaitsElsewhereSinceMs is { } sinceMs
@@ -118,7 +118,7 @@ internal sealed class ServiceDeadlocks
         }
     }
 
-    /// <summary>The chains for those who wait in this database for a session of this process.</summary>
+    /// <summary>The chains for the sessions that wait in this database for a session of this process.</summary>
     public IEnumerable<SessionChain> OffersIn(XaDatabase database) =>
         from held in _awaited.GetValueOrDefault(database) ?? []
         where held.Session.Transaction.Deadlock is null && _parts.ContainsKey(held.Session.Transaction)

@@ -6,9 +6,9 @@ using Ccr.Protocol.Messages;
 namespace Ccr.Resources.Xa;
 
 /// <summary>
-/// A chain that ends with the transaction of a session. Replicas publish these after the lines of
-/// <see cref="SessionOwner"/>, whose reader skips them. A line has the fields "2 SESSION p|l BEGAN LAP", and
-/// "WAIT TRANSACTION PLACE" for each step, with tabs between them. 2 is the version, p a pool and l a lock.
+/// A chain that ends with the transaction of a session. Replicas publish such chains after the lines of
+/// <see cref="SessionOwner"/>, whose reader skips them. A line has the fields "2 SESSION p|l BEGAN LAP", and "WAIT
+/// TRANSACTION PLACE" for each step, with tabs between them. 2 is the version, p a pool and l a lock.
 /// </summary>
 internal sealed record SessionChain(string Session, WaitChain Chain)
 {
@@ -17,7 +17,10 @@ internal sealed record SessionChain(string Session, WaitChain Chain)
 
     private const int StepFields = 3;
 
-    /// <summary>Each line begins with a line feed. The chains that may end a deadlock soonest come first.</summary>
+    /// <summary>
+    /// Encodes chains as lines, each of which begins with a line feed. The chains that may end a deadlock soonest come
+    /// first.
+    /// </summary>
     public static byte[] Format(IEnumerable<SessionChain> chains)
     {
         List<byte> content = [];

@@ -5,18 +5,21 @@ namespace Ccr.Resources.Xa;
 
 /// <summary>A transaction as all replicas see it.</summary>
 /// <param name="Began">UTC ticks.</param>
-/// <param name="Name">Its ID.</param>
-/// <param name="IsCommitting">True if it has begun to prepare, and cannot be a victim.</param>
+/// <param name="Name">The transaction's ID.</param>
+/// <param name="IsCommitting">True if the transaction has begun to prepare, and cannot be a victim.</param>
 internal sealed record WaitingTransaction(long Began, string Name, bool IsCommitting)
 {
-    /// <summary>The youngest transaction of a cycle is its victim.</summary>
+    /// <summary>
+    /// True if <paramref name="other"/> is chosen as the victim before this transaction. The youngest transaction of a
+    /// cycle is its victim.
+    /// </summary>
     public bool Survives(WaitingTransaction other) => IsCommitting || Began < other.Began
         || (Began == other.Began && string.CompareOrdinal(Name, other.Name) < 0);
 }
 
 /// <summary>
-/// Says which transaction a session belongs to. Replicas exchange these as lines of UTF-8, in version 1:
-/// "SESSION w|h BEGAN c|a NAME", for waiting or holding, and committing or active.
+/// Maps a session to its transaction. Replicas exchange these as lines of UTF-8, in version 1: "SESSION w|h BEGAN c|a
+/// NAME", for waiting or holding, and committing or active.
 /// </summary>
 internal sealed record SessionOwner(string Session, bool IsWaiting, WaitingTransaction Transaction)
 {

@@ -7,7 +7,7 @@ namespace Ccr.Resources.Xa;
 /// <param name="transaction">The part.</param>
 internal sealed class TransactionPart(OpenTransaction transaction)
 {
-    /// <summary>An unchanged report is repeated after the first time, and expires after the second.</summary>
+    /// <summary>An unchanged report is sent again after RepeatMs. A received report expires after ExpiryMs.</summary>
     private const int RepeatMs = 1_000, ExpiryMs = 3_000;
 
     private readonly Dictionary<long, (WaitReport Report, long AtMs)> _reports = [];
@@ -18,13 +18,13 @@ internal sealed class TransactionPart(OpenTransaction transaction)
 
     public string Name => field ??= transaction.Name;
 
-    /// <summary>The chains that ended with its own waits in the last round.</summary>
+    /// <summary>The chains that ended with this part's own waits in the last round.</summary>
     public WaitChain[] Own { get; private set; } = [];
 
     /// <summary>The chains of the running round.</summary>
     public List<WaitChain> Next { get; } = [];
 
-    /// <summary>The chains that end with the waits of its other parts.</summary>
+    /// <summary>The chains that end with the waits of the transaction's other parts.</summary>
     public IEnumerable<WaitChain> Remote => _reports.Values.SelectMany(one => one.Report.Chains);
 
     /// <summary>Since when another part has waited, or null if none does.</summary>
@@ -37,20 +37,22 @@ internal sealed class TransactionPart(OpenTransaction transaction)
     /// <inheritdoc cref="WaitReport.Asks"/>
     public bool Asks { get; set; }
 
-    /// <summary>True if it has a connection in this process.</summary>
+    /// <summary>True if the transaction has a connection in this process.</summary>
     public bool Holds { get; set; }
 
-    /// <summary>The error, while it has found a cycle whose victim it is.</summary>
+    /// <summary>The error text, while this part has found a cycle whose victim is its transaction.</summary>
     public string? Proposal { get; set; }
 
-    /// <summary>True once it has sent a <see cref="Proposal"/>.</summary>
+    /// <summary>True once this part has sent a <see cref="Proposal"/>.</summary>
     public bool HasProposed { get; private set; }
 
-    /// <summary>True if there is nothing to remember about it.</summary>
+    /// <summary>True if there is nothing to remember about this part.</summary>
     public bool IsIdle => _reports.Count == 0 && Own.Length == 0 && _sent is null;
 
-    /// <summary>The chains for those that wait for its locks or its connection.</summary>
-    /// <param name="except">A wait that they already pass, because they are queued behind it in the server.</param>
+    /// <summary>The chains for the transactions that wait for this part's locks or its connection.</summary>
+    /// <param name="except">
+    /// A wait that those transactions already pass, because they are queued behind it in the server.
+    /// </param>
     /// <remarks>A lock's chain starts through the root. Other cycles are left to <see cref="WaitGraph"/>.</remarks>
     public IEnumerable<WaitChain> Offer(ChainedWait? except) => Remote.Concat(
         Own.Where(chain => (chain.IsOfPool || chain.Steps.Count > 1) && chain.Steps[^1].Wait != except?.Id));
@@ -79,7 +81,9 @@ internal sealed class TransactionPart(OpenTransaction transaction)
         Next.Clear();
     }
 
-    /// <summary>Sends its report if that has changed, or is due. An empty report withdraws the last one.</summary>
+    /// <summary>
+    /// Sends this part's report if it has changed, or is due. An empty report withdraws the last one.
+    /// </summary>
     public void Send(long nowMs)
     {
         bool answers = Holds && _reports.Values.Any(one => one.Report.Asks);

@@ -1,9 +1,9 @@
 namespace Ccr.Resources.Xa;
 
 /// <summary>
-/// Who waits for whom, over all databases. A session waits for the holders of its lock. An idle session waits for its
-/// transaction, and that for its waiting session. So a cycle within one server contains no transaction, and is left to
-/// that server.
+/// The wait-for graph over all databases. A session waits for the holders of its lock. An idle session waits for its
+/// transaction, and a transaction waits for its waiting session. So a cycle within one server contains no transaction,
+/// and is left to that server.
 /// </summary>
 internal sealed class WaitGraph
 {
@@ -11,9 +11,9 @@ internal sealed class WaitGraph
     private readonly Dictionary<WaitingTransaction, bool> _victims = [];
     private ILookup<object, object>? _next;
 
-    /// <param name="database">Tells the sessions of different databases apart.</param>
+    /// <param name="database">Distinguishes the sessions of different databases.</param>
     /// <param name="name">The database's name.</param>
-    /// <param name="waits">What its server has reported.</param>
+    /// <param name="waits">The lock waits that the database's server has reported.</param>
     /// <param name="owners">What this process and the others know of these sessions.</param>
     public void Add(object database, string name, IEnumerable<LockWait> waits, IEnumerable<SessionOwner> owners)
     {
@@ -49,7 +49,10 @@ internal sealed class WaitGraph
     public List<(string Transaction, string Database)>? CycleWithVictim(WaitingTransaction victim) =>
         victim.IsCommitting ? null : FindCycle(victim, other => other.Survives(victim) && !IsVictim(other));
 
-    /// <summary>The cycles through an older victim end with it, and need no second one.</summary>
+    /// <summary>
+    /// True if a transaction is already the victim of a cycle. Its rollback ends all cycles through it, so those need
+    /// no second victim.
+    /// </summary>
     private bool IsVictim(WaitingTransaction transaction) => _victims.TryGetValue(transaction, out bool known)
         ? known
         : _victims[transaction] = CycleWithVictim(transaction) is not null;

@@ -4,8 +4,8 @@ namespace Ccr.Resources.Xa;
 internal static class WaitMonitor
 {
     /// <summary>
-    /// Ticks fall on multiples of this in UTC, so that replicas read at the same time. InnoDB refreshes its list of
-    /// transactions only if nobody has read it for 100 ms.
+    /// Ticks fall on multiples of this interval in UTC, so that replicas read at the same time. InnoDB refreshes its
+    /// list of transactions only if nobody has read it for 100 ms.
     /// </summary>
     private const int TickMs = 250;
 

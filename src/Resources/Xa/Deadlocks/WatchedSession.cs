@@ -1,6 +1,6 @@
 namespace Ccr.Resources.Xa;
 
-/// <summary>A branch's session as the deadlock detector sees it. Each statement has a new one.</summary>
+/// <summary>A branch's session as the deadlock detector sees it. Each statement gets a new instance.</summary>
 /// <param name="Transaction">The branch's transaction.</param>
 /// <param name="Branch">The branch.</param>
 /// <param name="Statement">See <see cref="XaBranch.RunningStatement"/>.</param>

@@ -5,7 +5,9 @@ namespace Ccr.Resources.Xa;
 /// <summary>A transaction waits for a database's only write lock, which another one of this process holds.</summary>
 internal sealed record WriteLockWait(PoolTicket Waiter, PoolTicket Holder)
 {
-    /// <summary>Those of waiters with other sessions. The caller has <see cref="OpenTransaction.Lock"/>.</summary>
+    /// <summary>
+    /// The waits of transactions that also have other sessions. The caller holds <see cref="OpenTransaction.Lock"/>.
+    /// </summary>
     public static WriteLockWait[] All() =>
     [
         .. from transaction in OpenTransaction.All

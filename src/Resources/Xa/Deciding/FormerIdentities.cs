@@ -9,9 +9,9 @@ namespace Ccr.Resources.Xa;
 /// <summary>
 /// The numbers that branch names have used for a deciding PostgreSQL database. pg_upgrade, a dump and restore, and
 /// logical replication give the database another number. So each number is recorded as a row of
-/// <see cref="DecisionTable"/>, which moves with the decisions. Its key has 32 bits of a hash of the format's version
-/// and the database's name, 32 bits of a slot's log, and the number. A slot of a shared store has its own row, which is
-/// deleted when the slot is free. All other logs share a row with 0 in that place, which stays.
+/// <see cref="DecisionTable"/>, which moves with the decisions. The row's key has 32 bits of a hash of the format's
+/// version and the database's name, 32 bits of a slot's log, and the number. A slot of a shared store has its own row,
+/// which is deleted when the slot is free. All other logs share a row with 0 for the log, which is never deleted.
 /// </summary>
 internal static class FormerIdentities
 {
@@ -21,7 +21,7 @@ internal static class FormerIdentities
         WHERE n.nspname = 'ccr' AND c.relname = 'decisions'
         """;
 
-    /// <summary>Call it before a branch name uses the number.</summary>
+    /// <summary>Records a number. Call it before a branch name uses the number.</summary>
     public static Task RecordAsync(DbConnection connection, string database, LogIdentity? slot, ulong number) =>
         Sql.CommitAsync(
             connection,
@@ -39,9 +39,9 @@ internal static class FormerIdentities
             cancel).ConfigureAwait(false);
 
     /// <summary>
-    /// Deletes the rows of a free slot that has no prepared branch. <paramref name="isFree"/> is asked before the
-    /// commit. A new owner that has found the rows was there by then. A later one waits for the commit, and writes its
-    /// row again.
+    /// Deletes the rows of a free slot that has no prepared branch. <paramref name="isFree"/> is called before the
+    /// commit. A new owner that has already found the rows has taken the slot by then. A later owner waits for the
+    /// commit, and writes its row again.
     /// </summary>
     public static async Task DeleteAsync(
         DbConnection connection, string database, LogIdentity slot, Func<bool> isFree, CancellationToken cancel)

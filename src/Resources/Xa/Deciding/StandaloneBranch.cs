@@ -4,8 +4,8 @@ using Ccr.Client;
 namespace Ccr.Resources.Xa;
 
 /// <summary>
-/// Begins the branches of a transaction without a manager (ADR 0031). A branch either has the standalone form of name,
-/// or names no decider. The latter is never prepared.
+/// Begins the branches of a transaction without a manager (ADR 0031). A branch's name either has its decider's origin,
+/// or names no decider. A branch without a decider is never prepared.
 /// </summary>
 internal static class StandaloneBranch
 {

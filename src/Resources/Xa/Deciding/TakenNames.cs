@@ -5,14 +5,15 @@ using Ccr.Protocol.Messages;
 namespace Ccr.Resources.Xa;
 
 /// <summary>
-/// A manager gives each name once. So a database that already has a transaction's branch, or its commit decision, shows
-/// that a copy of the log has given the same name (ADR 0019). The manager is then told to stop.
+/// Detects a copied log. A manager assigns each name once. So a database that already has a transaction's branch, or
+/// its commit decision, shows that a copy of the log has assigned the same name (ADR 0019). The manager is then
+/// notified, so that it stops.
 /// </summary>
 internal static class TakenNames
 {
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(10);
 
-    /// <summary>Null unless the error says that a copy has a branch of this name.</summary>
+    /// <summary>Reports a copy if the error shows that it has a branch of this name. Otherwise returns null.</summary>
     public static async Task<Refusal?> OfBranchAsync(
         AtomicAction? action, XaDatabase database, DbConnection connection, string branch, Exception? error) =>
         action is not null && error is DbException answer && database.TwoPhase is { } dialect
@@ -22,8 +23,8 @@ internal static class TakenNames
             : null;
 
     /// <summary>
-    /// Why a decision was rejected as a duplicate. Null where it has no row: the duplicate was the application's own,
-    /// in a deferred constraint.
+    /// Returns why a decision was rejected as a duplicate. Returns null if the decision has no row: the duplicate was
+    /// then the application's own, in a deferred constraint.
     /// </summary>
     public static async Task<Refusal?> OfDecisionAsync(AtomicAction? action, XaDatabase database, Guid key)
     {
@@ -48,7 +49,10 @@ internal static class TakenNames
         };
     }
 
-    /// <summary>Comes before the rollback, in which the manager would end the other copy's branches.</summary>
+    /// <summary>
+    /// Reports the copy to the manager. This precedes the rollback, in which the manager would end the other copy's
+    /// branches.
+    /// </summary>
     private static async Task<Refusal> ReportAsync(AtomicAction action, XaDatabase database, string evidence)
     {
         Refusal why = new(RefusalCode.StaleIdentity,

@@ -19,12 +19,14 @@ internal sealed class CommitWait
 
     private CommitWait(DbConnection connection) => _connection = connection;
 
-    /// <summary>Throws what the driver throws, or why the outcome is unknown.</summary>
+    /// <summary>
+    /// Runs the statement. Throws the driver's exception, or an exception that explains why the outcome is unknown.
+    /// </summary>
     /// <param name="connection">Where the statement runs.</param>
     /// <param name="seconds">The timeout that the driver would have used; 0: none.</param>
     /// <param name="run">Executes the statement, without a timeout and without a token.</param>
     /// <param name="cancel">Ends the wait.</param>
-    /// <param name="statement">Is disposed of at the end.</param>
+    /// <param name="statement">An object that is disposed of at the end.</param>
     public static async Task RunAsync(
         DbConnection connection, int seconds, Func<Task> run, CancellationToken cancel, IDisposable? statement = null)
     {
@@ -60,12 +62,15 @@ internal sealed class CommitWait
         ThrowIfFailed(connection, error: null, isUnreplicated);
         if (wait.HasClosed)
         {
-            // The answer came just before the socket was closed. This keeps the driver from pooling it.
+            // The response came just before the socket was closed. This failing query keeps the driver from pooling the
+            // connection.
             await Sql.TryExecuteAsync(connection, "SELECT 1").ConfigureAwait(false);
         }
     }
 
-    /// <summary>Gives the result of a wait that the driver has limited itself the same form.</summary>
+    /// <summary>
+    /// Throws the same exceptions as <see cref="RunAsync"/>, for a wait that the driver has timed itself.
+    /// </summary>
     public static void ThrowIfFailed(DbConnection connection, DbException? error, bool isUnreplicated)
     {
         if (error is not null)

@@ -8,7 +8,9 @@ namespace Ccr.Resources.Xa;
 /// </summary>
 internal static class ConnectWait
 {
-    /// <summary>If it throws, it disposes of the connection, once the driver has given up too.</summary>
+    /// <summary>
+    /// Opens the connection. On failure, it disposes of the connection once the driver has given up too.
+    /// </summary>
     public static async Task<DbConnection> OpenAsync(DbConnection connection, CancellationToken cancel)
     {
         Task opening = Task.CompletedTask;

@@ -11,7 +11,7 @@ internal static class ConnectionTarget
     private static readonly string[] Unrelated = ["Enlist", "Pool", "Timeout", "Password", "Application Name"];
 
     /// <summary>Equal for two strings that name one server, database, user and search path.</summary>
-    /// <exception cref="ArgumentException">The driver cannot parse it.</exception>
+    /// <exception cref="ArgumentException">The driver cannot parse the connection string.</exception>
     public static string Of(DbProviderFactory driver, string? connectionString, bool withUser = true)
     {
         DbConnectionStringBuilder settings = driver.CreateConnectionStringBuilder()!;
@@ -27,7 +27,10 @@ internal static class ConnectionTarget
             }));
     }
 
-    /// <summary>The same for a driver whose keywords are unknown. All count that could choose a database.</summary>
+    /// <summary>
+    /// Like <see cref="Of"/>, for a driver whose keywords are unknown. Every keyword counts that could choose a
+    /// database.
+    /// </summary>
     public static string OfAny(DbProviderFactory driver, string? connectionString)
     {
         DbConnectionStringBuilder settings = driver.CreateConnectionStringBuilder() ?? [];

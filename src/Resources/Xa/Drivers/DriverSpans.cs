@@ -8,7 +8,7 @@ namespace Ccr.Resources.Xa;
 /// </summary>
 internal static class DriverSpans
 {
-    // Listeners subscribe by name, so these have the listeners of the drivers' own sources.
+    // Listeners subscribe by name, so these sources have the same listeners as the drivers' own.
     private static readonly ActivitySource Npgsql = new("Npgsql"), MySqlConnector = new("MySqlConnector");
 
     private static Activity? s_unsampled;
@@ -23,7 +23,7 @@ internal static class DriverSpans
             return default;
         }
 
-        // It is never stopped, so nobody exports it.
+        // The activity is never stopped, so nobody exports it.
         Activity.Current = s_unsampled ??= new Activity("ccr.background").Start();
         return new Scope(IsSet: true);
     }

@@ -17,7 +17,7 @@ internal sealed class StandbyWarnings(MethodInvoker add, MethodInvoker remove, D
     private static readonly ConcurrentDictionary<Type, StandbyWarnings?> Known = new();
     private static readonly ConditionalWeakTable<object, object?> Warned = [];
 
-    /// <summary>Starts to listen. Null: the driver has no Notice event.</summary>
+    /// <summary>Starts to listen. Returns null if the driver has no Notice event.</summary>
     public static StandbyWarnings? Listen(DbConnection connection)
     {
         StandbyWarnings? warnings = Known.GetOrAdd(connection.GetType(), Find);

@@ -4,23 +4,26 @@ using Ccr.Protocol.Names;
 namespace Ccr.Resources.Xa;
 
 /// <summary>
-/// Tells a database from its copies, as the text "IDENTITY-MACHINE-ADDRESS". Each part is a hash, or empty where it is
-/// not known. The identity and the machine are what the server says. The address is that of the connection string.
+/// Distinguishes a database from its copies, as the text "IDENTITY-MACHINE-ADDRESS". Each part is a hash, or empty if
+/// it is unknown. The server reports the identity and the machine. The address is that of the connection string.
 /// </summary>
 internal static class Fingerprint
 {
     public static string Of(string identity, string machine, string address) =>
         $"{HashOf(identity)}-{HashOf(machine)}-{HashOf(address)}";
 
-    /// <summary>Without the machine and the address, it is the same as any with that identity.</summary>
+    /// <summary>
+    /// Removes the machine and the address. The result matches every fingerprint with the same identity.
+    /// </summary>
     public static string IdentityOf(string place) => $"{place.Split('-')[0]}--";
 
-    /// <summary>True when the server has answered.</summary>
+    /// <summary>True if the fingerprint has an identity, which means that the server has responded.</summary>
     public static bool IsKnown(string place) => !place.StartsWith('-');
 
     /// <summary>
-    /// A copy of a server's files has the same identity, on another machine and at another address. A server that was
-    /// only moved keeps its address, and one behind another proxy keeps its machine.
+    /// True if two fingerprints are of the same database. A copy of a server's files has the same identity, on another
+    /// machine and at another address. A server that was only moved keeps its address, and a server behind another
+    /// proxy keeps its machine.
     /// </summary>
     public static bool AreSame(string one, string other)
     {

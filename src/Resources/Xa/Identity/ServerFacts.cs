@@ -5,8 +5,8 @@ using Ccr.Protocol.Names;
 namespace Ccr.Resources.Xa;
 
 /// <summary>
-/// What a server says about itself and one of its databases. Every stored identity is a pure function of these facts.
-/// The encodings are released formats, and must not change.
+/// What a server reports about itself and one of its databases. Every stored identity is a pure function of these
+/// facts. The encodings are released formats, and must not change.
 /// </summary>
 /// <param name="Server">PostgreSQL's system identifier, or the server ID of MySQL and MariaDB.</param>
 /// <param name="Uuid">MySQL's server UUID. It is empty for the other engines.</param>
@@ -17,26 +17,34 @@ namespace Ccr.Resources.Xa;
 internal abstract record ServerFacts(
     string Server, string Uuid, string Number, string Name, string Port, string Machine)
 {
-    /// <summary>Tells the database from all others, and from a copy beside it. A failover keeps it.</summary>
+    /// <summary>
+    /// Distinguishes the database from all others, and from a copy on the same machine. A failover keeps the identity.
+    /// </summary>
     public abstract string Identity { get; }
 
     /// <summary>The <see cref="Fingerprint"/> by which a slot lists the database.</summary>
     public abstract string PlaceAt(string address);
 
-    /// <summary>The identity of tables that are known by these numbers. A restore changes those.</summary>
+    /// <summary>
+    /// The identity of the tables that the server knows by these numbers. A restore changes the numbers.
+    /// </summary>
     public abstract string IdentityOfTables(string numbers);
 
     /// <summary>The facts that another database of this name would have on the server.</summary>
     public abstract ServerFacts Beside(string name);
 
-    /// <summary>Where a standalone transaction has branches.</summary>
+    /// <summary>The origin of the branches of a transaction without the log.</summary>
     public ServerOrigin BranchOrigin(string address) => ServerOrigin.Of(Identity, Machine, address);
 
-    /// <summary>Where it has its decision. Each failover and each restore changes that.</summary>
+    /// <summary>
+    /// The origin of the decision of a transaction without the log. Each failover and each restore changes it.
+    /// </summary>
     public ServerOrigin DecisionOrigin(string table, int? timeline, string address) =>
         ServerOrigin.Of($"{Identity}/{table}/{timeline}", Machine, address);
 
-    /// <summary>What branch names call a deciding database, which is registered under this name.</summary>
+    /// <summary>
+    /// The number by which branch names refer to a deciding database that is registered under this name.
+    /// </summary>
     public static ulong DeciderNumber(string name, string identity) =>
         Math.Max(1, StableHash.Of64(Encoding.UTF8.GetBytes($"{name}/{identity}")));
 
@@ -57,7 +65,10 @@ internal sealed record PostgreSqlFacts(string Server, string Number, string Name
 
     public override string Identity => $"{Server}/{Number}/{Port}";
 
-    /// <summary>It has the name, because a database that was dropped and created again had no branch.</summary>
+    /// <summary>
+    /// The fingerprint has the database's name instead of its OID, because a database that was dropped and created
+    /// again had no branch.
+    /// </summary>
     public override string PlaceAt(string address) => Fingerprint.Of($"{Server}/{Name}", Port, address);
 
     public override string IdentityOfTables(string numbers) => $"{Server}/{Number}/{numbers}/{Port}";
@@ -92,10 +103,13 @@ internal sealed record MySqlFacts(string Server, string Uuid, string Number, str
 /// <param name="Columns">The six facts.</param>
 /// <param name="All">The clauses for each database of the server.</param>
 /// <param name="Own">The clauses for the connection's database.</param>
-/// <param name="Read">Takes a row.</param>
+/// <param name="Read">Parses a row.</param>
 internal sealed record FactsQuery(string Columns, string All, string Own, Func<DbDataReader, ServerFacts> Read)
 {
-    /// <summary>One statement also reads an expression, because a pooler may change the server between two.</summary>
+    /// <summary>
+    /// Returns a query for the facts and for an expression. It is one statement, because a pooler may change the server
+    /// between two.
+    /// </summary>
     public string With(string expression = "''") => $"SELECT {Columns}, {expression} {Own}";
 
     public (ServerFacts Facts, string Value) ReadWithValue(DbDataReader row) => (Read(row), row.Text(6));

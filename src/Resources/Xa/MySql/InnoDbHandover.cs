@@ -6,7 +6,7 @@ using Ccr.Protocol.Messages;
 namespace Ccr.Resources.Xa;
 
 /// <summary>
-/// A session gives its prepared branch up in two steps. The server releases the name when the session ends or is reset.
+/// A session gives up its prepared branch in two steps. The server releases the name when the session ends or is reset.
 /// InnoDB releases the transaction only when the connection is freed. In between, another session's XA COMMIT or XA
 /// ROLLBACK reports success and removes the name, but the transaction stays prepared. MariaDB's sql/xa.cc shows that.
 /// </summary>
@@ -21,7 +21,7 @@ internal static partial class InnoDbHandover
     /// this waits briefly for all prepared ones that still have a session.
     /// </summary>
     /// <returns>False if the branch cannot have been released.</returns>
-    /// <exception cref="ExplainedException">A session that may hold it is ending.</exception>
+    /// <exception cref="ExplainedException">A session that may hold the branch is ending.</exception>
     public static async Task<bool> IsCompleteAsync(DbConnection connection, CancellationToken cancel)
     {
         List<Prepared> all = await ReadAsync(connection, cancel).ConfigureAwait(false);
@@ -53,7 +53,10 @@ internal static partial class InnoDbHandover
             RefusalCode.RetryLater, "A session with a prepared branch is ending, and InnoDB has not released it yet.");
     }
 
-    /// <summary>The monitor's output is current. The table innodb_trx is a cache, which may be old.</summary>
+    /// <summary>
+    /// Reads the prepared transactions from the InnoDB monitor, whose output is current. The table innodb_trx is a
+    /// cache, which may be stale.
+    /// </summary>
     private static async Task<List<Prepared>> ReadAsync(DbConnection connection, CancellationToken cancel)
     {
         try

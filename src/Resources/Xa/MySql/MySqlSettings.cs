@@ -65,7 +65,7 @@ internal sealed partial class MySqlSettings : SettingsSql
                     "Another connection of this transaction has executed USE, and this one has no database to go back "
                     + "to. Name a database in the connection string."),
                 (Role, null or "NONE") => "SET ROLE NONE",
-                (Role, string role) => $"SET ROLE {(role is ['`', ..] ? role : Quoted(role))}", // MySQL quotes it
+                (Role, string role) => $"SET ROLE {(role is ['`', ..] ? role : Quoted(role))}", // already quoted
                 _ => $"SET {Expression(name)} = @ccr_0",
             };
             await session.QueryAsync(statement, [wanted[name]]).ConfigureAwait(false);
@@ -187,7 +187,7 @@ internal sealed partial class MySqlSettings : SettingsSql
         + @"|(^SET|,)\s*((SESSION|LOCAL)\s+|@@((SESSION|LOCAL)\.)?)?(?<name>@[\w.$]+|\w+)\s*:?=", Options)]
     private static partial Regex Target();
 
-    /// <summary>User variables that a query assigns, or that a procedure gets and may assign.</summary>
+    /// <summary>User variables that a query assigns, or that a procedure receives and may assign.</summary>
     [GeneratedRegex(
         """
         (?<!@)(?<name>@[\w.$]+)\s*:=
@@ -203,7 +203,7 @@ internal sealed partial class MySqlSettings : SettingsSql
     [GeneratedRegex(@"(?<!@)@[\w.$]+", Options)]
     private static partial Regex Variable();
 
-    /// <summary>In a SET, what is neither a target nor a literal.</summary>
+    /// <summary>Matches the parts of a SET that are neither a target nor a literal.</summary>
     [GeneratedRegex(@"[(?]|\bCURRENT_\w+|(?>@+[\w.$]+)(?!\s*:?=)", Options)]
     private static partial Regex Operand();
 }

@@ -26,10 +26,15 @@ public abstract class DecisionDialect : ISessionDialect
     /// <summary>Precedes the names of Ccr's two tables. It may begin with a schema.</summary>
     public virtual string TablePrefix => "ccr_";
 
-    /// <summary>True if the engine allows one writing transaction at a time. They then wait in a queue.</summary>
+    /// <summary>
+    /// True if the engine allows one writing transaction at a time. Writing transactions then wait in a queue.
+    /// </summary>
     internal virtual bool HasOneWriter => false;
 
-    /// <summary>Returns no row only if the database surely lacks Ccr's tables. Null if that cannot be told.</summary>
+    /// <summary>
+    /// A query that returns no row only if the database certainly lacks Ccr's tables. Null if the engine has no such
+    /// query.
+    /// </summary>
     internal virtual string? OwnTableQuery => null;
 
     /// <summary>Returns the statement that creates a table. Override it for other types or table options.</summary>
@@ -76,7 +81,7 @@ public abstract class DecisionDialect : ISessionDialect
         : RefusalCode.Resource,
         exception.Message);
 
-    /// <summary>A pooled connection may be broken, so this needs a round trip.</summary>
+    /// <summary>Tests the connection. A pooled connection may be broken, so this needs a round trip.</summary>
     async Task ISessionDialect.RequirePrimaryAsync(DbConnection connection, CancellationToken cancel) =>
         await (await BeginAsync(connection, IsolationLevel.ReadCommitted, BranchMode.ReadOnly, cancel)
             .ConfigureAwait(false)).DisposeAsync().ConfigureAwait(false);
@@ -84,7 +89,9 @@ public abstract class DecisionDialect : ISessionDialect
     /// <inheritdoc cref="XaDatabase.SessionKey"/>
     internal virtual string? SessionKeyOf(XaDatabase database) => null;
 
-    /// <summary>A setting of its connection string with which the database must be read-only, or null.</summary>
+    /// <summary>
+    /// A setting in the database's connection string that requires the database to be read-only, or null.
+    /// </summary>
     internal virtual string? ReadOnlySettingOf(XaDatabase database) => null;
 
     /// <summary>A setting of the connection that rules savepoints out, or null.</summary>

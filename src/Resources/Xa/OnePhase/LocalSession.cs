@@ -7,10 +7,10 @@ internal enum LocalState
 {
     Active,
 
-    /// <summary>It has ended, and nothing was committed.</summary>
+    /// <summary>The transaction has ended, and nothing was committed.</summary>
     RolledBack,
 
-    /// <summary>It has ended, perhaps by the application's own COMMIT.</summary>
+    /// <summary>The transaction has ended, perhaps by the application's own COMMIT.</summary>
     Unknown,
 }
 
@@ -33,13 +33,15 @@ internal class LocalSession(DecisionDialect dialect, DbConnection connection, Db
     /// <summary>True once a commit of the application was turned into a rollback.</summary>
     public bool HasRefusedCommit { get; protected set; }
 
-    /// <summary>Set by the branch.</summary>
+    /// <summary>Set by the branch: returns true while an earlier reader is open.</summary>
     public Func<bool> HasOpenReaders { get; set; } = null!;
 
-    /// <summary>What the server calls the transaction.</summary>
+    /// <summary>The server's ID of the transaction.</summary>
     protected object? Id { get; set; }
 
-    /// <summary>Admits a database with the same session key. Returns why it cannot share, or null.</summary>
+    /// <summary>
+    /// Admits a database with the same session key. Returns why that database cannot share the session, or null.
+    /// </summary>
     public virtual ValueTask<string?> ShareAsync(XaDatabase first, XaDatabase other, CancellationToken cancel) =>
         default;
 
@@ -55,8 +57,10 @@ internal class LocalSession(DecisionDialect dialect, DbConnection connection, Db
             ? await ScalarAsync(query, blocks: false, cancel).ConfigureAwait(false)
             : null;
 
-    /// <summary>Called before each statement, and before the commit. Any answer but Active is final.</summary>
-    /// <param name="isInDoubt">True before the commit, and after a statement that may have ended it unseen.</param>
+    /// <summary>Called before each statement, and before the commit. Any result but Active is final.</summary>
+    /// <param name="isInDoubt">
+    /// True before the commit, and after a statement that may have ended the transaction unnoticed.
+    /// </param>
     /// <param name="blocks">Use the driver's synchronous methods.</param>
     /// <param name="cancel">Cancels a query.</param>
     public virtual async ValueTask<LocalState> CheckAsync(bool isInDoubt, bool blocks, CancellationToken cancel) =>
@@ -65,14 +69,19 @@ internal class LocalSession(DecisionDialect dialect, DbConnection connection, Db
             ? Ended
             : LocalState.Active;
 
-    /// <summary>Called in the turn of each statement, after the check. It may throw to reject the statement.</summary>
+    /// <summary>
+    /// Called before each statement, after the check, while the statement has exclusive use of the session. It may
+    /// throw to reject the statement.
+    /// </summary>
     public virtual ValueTask BeforeStatementAsync(
         object? statement, IStatementOwner? owner, bool blocks, CancellationToken cancel) => default;
 
-    /// <summary>True if the engine shows that the transaction has its only write lock. Any thread may ask.</summary>
+    /// <summary>
+    /// True if the engine shows that the transaction holds the database's only write lock. Any thread may call it.
+    /// </summary>
     public virtual bool HoldsWriteLock() => false;
 
-    /// <summary>True if another commit waits for this transaction's read lock. Any thread may ask.</summary>
+    /// <summary>True if another commit waits for this transaction's read lock. Any thread may call it.</summary>
     public virtual Task<bool> BlocksCommitAsync(DriverPool pool) => Task.FromResult(false);
 
     /// <summary>Stops the running statement, if the driver's Cancel does not. Any thread may call it.</summary>
@@ -84,7 +93,9 @@ internal class LocalSession(DecisionDialect dialect, DbConnection connection, Db
     public virtual async ValueTask WriteDecisionAsync(string insert, CancellationToken cancel) =>
         await ExecuteAsync(insert, blocks: false, cancel).ConfigureAwait(false);
 
-    /// <summary>After an exception the outcome is unknown, unless <see cref="IsRefusal"/> holds.</summary>
+    /// <summary>
+    /// Commits. After an exception the outcome is unknown, unless <see cref="IsRefusal"/> is true for that exception.
+    /// </summary>
     public virtual Task CommitAsync() => transaction.CommitAsync(CancellationToken.None);
 
     /// <summary>True if this error of the commit proves that nothing was committed.</summary>

@@ -22,7 +22,10 @@ internal sealed class OnePhaseSql(DecisionDialect dialect)
 
     public string ReadOrigin(ulong number) => $"SELECT origin FROM {_deciders} WHERE id = '{number:x16}'";
 
-    /// <summary>Violates NOT NULL in any database that does not have the number.</summary>
+    /// <summary>
+    /// The statement that inserts a decision. It violates NOT NULL in any database that does not have the decider's
+    /// number.
+    /// </summary>
     public string Decide(Guid action, ulong number, bool commits, long unixSeconds) =>
         $"INSERT INTO {_outcomes} (id, is_commit, created) VALUES ('{action:N}', "
         + Invariant($"(SELECT {(commits ? 1 : 0)} FROM {_deciders} WHERE id = '{number:x16}'), {unixSeconds})");

@@ -6,7 +6,9 @@ using Ccr.Client;
 
 namespace Ccr.Resources.Xa;
 
-/// <summary>What branch names call a one-phase database, or 0 and the reason why it cannot decide.</summary>
+/// <summary>
+/// The number by which branch names refer to a one-phase database, or 0 and the reason why the database cannot decide.
+/// </summary>
 internal sealed record DeciderState(ulong Number, string? WhyNot = null, bool IsTransient = false);
 
 /// <content>
@@ -25,13 +27,15 @@ internal sealed partial class OutcomeTable
     private long _checkAtMs;
     private ulong _number;
 
-    /// <summary>False if the program has no database for which it could decide. It then gets no tables.</summary>
+    /// <summary>
+    /// False if the program has no other database for which this one could decide. This database then gets no tables.
+    /// </summary>
     public bool IsNeeded { get; set; }
 
-    /// <summary>Why it could not decide at the last check, or null.</summary>
+    /// <summary>Why the database could not decide at the last check, or null.</summary>
     public string? Objection => _state?.WhyNot;
 
-    /// <summary>Is told each new objection.</summary>
+    /// <summary>Called with each new reason why the database cannot decide.</summary>
     public Action<string>? OnObjection { get; set; }
 
     private bool IsCheckDue => database.Time.NowMs() >= Volatile.Read(ref _checkAtMs);
@@ -39,12 +43,17 @@ internal sealed partial class OutcomeTable
     /// <summary>A decision could not be written, so the next transaction checks the tables.</summary>
     public void CheckAgain() => Volatile.Write(ref _checkAtMs, 0);
 
-    /// <summary>Returns the objection that still holds, for the health report.</summary>
+    /// <summary>
+    /// Checks again, and returns why the database still cannot decide, or null. The health report uses this.
+    /// </summary>
     public async Task<string?> ObjectionAsync(CancellationToken cancel) => Objection is null ? null
         : (await UseAsync(BranchMode.ReadWrite, (c, late) => ProvideAsync(c, late).AsTask(), cancel)
             .ConfigureAwait(false)).WhyNot;
 
-    /// <summary>Called before a branch begins on the connection, so that its snapshot has the number.</summary>
+    /// <summary>
+    /// Sets up the tables and the number if a check is due. Call it before a branch begins on the connection, so that
+    /// the branch's snapshot has the number.
+    /// </summary>
     public async ValueTask<DeciderState> ProvideAsync(DbConnection connection, CancellationToken cancel)
     {
         if (!IsNeeded || !IsCheckDue)
@@ -73,7 +82,7 @@ internal sealed partial class OutcomeTable
         {
             foreach ((string probe, string create) in Statements.Tables)
             {
-                // Another replica may create it at the same time.
+                // Another replica may create the table at the same time.
                 if (await ErrorOfAsync(probe, BranchMode.ReadOnly).ConfigureAwait(false) is not null
                     && await ErrorOfAsync(create, BranchMode.ReadWrite).ConfigureAwait(false) is { } error
                     && await ErrorOfAsync(probe, BranchMode.ReadOnly).ConfigureAwait(false) is not null)
@@ -106,7 +115,7 @@ internal sealed partial class OutcomeTable
 
         async Task<DeciderState> ObjectAsync(DbException error, string advice)
         {
-            // This throws if the cause is a broken connection, which says nothing about the next one.
+            // This throws if the cause is a broken connection, because the next connection may work.
             await database.Engine.RequirePrimaryAsync(connection, cancel).ConfigureAwait(false);
             return new(0, error.Message + advice, error.IsTransient);
         }

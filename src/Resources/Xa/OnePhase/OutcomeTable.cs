@@ -9,11 +9,13 @@ namespace Ccr.Resources.Xa;
 
 /// <summary>
 /// The decisions in a database with a <see cref="DecisionDialect"/> (ADR 0035). No error code is interpreted: only a
-/// row that was read, or a fence that was committed, is an answer. Methods throw what the driver throws.
+/// row that was read, or an abort marker that was committed, gives an outcome. Methods throw what the driver throws.
 /// </summary>
 internal sealed partial class OutcomeTable(XaDatabase database, DecisionDialect dialect)
 {
-    /// <summary>The first 20 bits of the numbers of such databases. Another table format needs another mark.</summary>
+    /// <summary>
+    /// The first 20 bits of the number of every one-phase database. Another table format needs another mark.
+    /// </summary>
     private const ulong Mark = 0x1F5E1;
     private const int RandomBits = 44, DeletedAtOnce = 500, StatementSeconds = 5;
 
@@ -32,12 +34,18 @@ internal sealed partial class OutcomeTable(XaDatabase database, DecisionDialect 
 
     private long UnixSeconds => database.Time.GetUtcNow().ToUnixTimeSeconds();
 
-    /// <summary>True for their branches, and for those of one other decider in a million.</summary>
+    /// <summary>
+    /// True for the branches that a one-phase database decides. It is also true for the branches of about one other
+    /// decider in a million.
+    /// </summary>
     public static bool MayDecide(DecisionPlace? place) => MayDecide(place?.Decider ?? 0);
 
     public static bool MayDecide(ulong number) => number >> RandomBits == Mark;
 
-    /// <summary>Asks the one that has the branch's number. Null: there is no answer, for the reason given.</summary>
+    /// <summary>
+    /// Gets the outcome from the database that has the branch's number. Returns null and a reason if no database gives
+    /// an outcome.
+    /// </summary>
     public static async Task<(bool? Commits, string WhyNot)> AskAsync(
         IEnumerable<OutcomeTable> tables, DecisionPlace place, CancellationToken cancel)
     {
@@ -63,12 +71,16 @@ internal sealed partial class OutcomeTable(XaDatabase database, DecisionDialect 
 
     public string DecisionOf(Guid action, ulong number) => Statements.Decide(action, number, true, UnixSeconds);
 
-    /// <summary>Returns the decision, which is a rollback if there was none. Null: this is another database.</summary>
-    /// <exception cref="IOException">It is a copy, which may lack the decision.</exception>
+    /// <summary>
+    /// Returns the decision, which is a rollback if there was none. Returns null if this database does not have the
+    /// number.
+    /// </summary>
+    /// <exception cref="IOException">The database is a copy, which may lack the decision.</exception>
     public async Task<bool?> SettleAsync(Guid action, ulong number, CancellationToken cancel)
     {
-        // Branches are prepared while their decider has the lock. So another holder proves that it has ended, and a
-        // fence would wait for that holder, which may in turn wait for the prepared branch.
+        // Branches are prepared while their deciding transaction holds the write lock. So another holder proves that
+        // the deciding transaction has ended. An abort marker would wait for that holder, which may in turn wait for
+        // the prepared branch.
         bool hasEnded = Writer is { } writer && DecisionTable.KeyOf(writer.Name) != action
             && await Task.Run(writer.Local!.HoldsWriteLock, cancel).WaitAsync(UseTimeout, database.Time, cancel)
                 .ConfigureAwait(false);
@@ -126,7 +138,10 @@ internal sealed partial class OutcomeTable(XaDatabase database, DecisionDialect 
         ];
     }
 
-    /// <summary>Fences are never deleted: no portable query shows that their transactions have ended.</summary>
+    /// <summary>
+    /// Deletes commit decisions. Abort markers are never deleted, because no portable query shows that their
+    /// transactions have ended.
+    /// </summary>
     public async Task<int> DeleteAsync(IEnumerable<Guid> actions, CancellationToken cancel)
     {
         int deleted = 0;
@@ -144,7 +159,10 @@ internal sealed partial class OutcomeTable(XaDatabase database, DecisionDialect 
         .Of64(Encoding.UTF8.GetBytes(await dialect.IdentifyAsync(connection, cancel).ConfigureAwait(false)))
         .ToString("x16", CultureInfo.InvariantCulture);
 
-    /// <summary>On another thread and with a time limit, because some drivers block and ignore the token.</summary>
+    /// <summary>
+    /// Runs work on a connection, on another thread and with a timeout, because some drivers block and ignore the
+    /// token.
+    /// </summary>
     private Task<T> UseAsync<T>(
         BranchMode mode, Func<DbConnection, CancellationToken, Task<T>> use, CancellationToken cancel)
     {
@@ -174,7 +192,10 @@ internal sealed partial class OutcomeTable(XaDatabase database, DecisionDialect 
         }
     }
 
-    /// <summary>A new database gets its tables only at its first transaction. Until then it has no rows.</summary>
+    /// <summary>
+    /// Runs a query, or returns no rows if Ccr's tables are missing. A new database gets them only at its first
+    /// transaction.
+    /// </summary>
     private async Task<List<string>> QueryIfSetUpAsync(DbConnection connection, string sql, CancellationToken cancel) =>
         dialect.OwnTableQuery is { } tables && await QueryAsync(connection, tables, cancel).ConfigureAwait(false) is []
             ? []
@@ -186,7 +207,9 @@ internal sealed partial class OutcomeTable(XaDatabase database, DecisionDialect 
     private Task<List<string>> WriteAsync(DbConnection connection, string sql, CancellationToken cancel) =>
         ExecuteAsync(connection, sql, BranchMode.ReadWrite, cancel);
 
-    /// <summary>In a transaction of its own, because a pooled session may keep its last isolation level.</summary>
+    /// <summary>
+    /// Runs a statement in a transaction of its own, because a pooled session may keep its last isolation level.
+    /// </summary>
     private async Task<List<string>> ExecuteAsync(
         DbConnection connection, string sql, BranchMode mode, CancellationToken cancel)
     {

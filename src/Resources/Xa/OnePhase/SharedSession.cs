@@ -17,7 +17,10 @@ internal sealed class SharedSession(XaDatabase first)
 
     private XaDatabase First => first;
 
-    /// <summary>Returns null if the database needs a branch of its own, as a read-only one does.</summary>
+    /// <summary>
+    /// Returns a connection to the shared session. Returns null if the database needs a branch of its own, as a
+    /// read-only database does.
+    /// </summary>
     public static async ValueTask<XaConnection?> OpenAsync(
         AtomicAction action, XaDatabase database, XaOpenOptions options, CancellationToken cancellation)
     {
@@ -47,7 +50,9 @@ internal sealed class SharedSession(XaDatabase first)
             : throw action.OnePhase!.Reject(new(database.Name, why));
     }
 
-    /// <summary>An empty statement selects the database, so that a failure shows when it is opened.</summary>
+    /// <summary>
+    /// An empty statement selects the database, so that a failure shows when the connection is opened.
+    /// </summary>
     private static async ValueTask<string?> EnterAsync(
         LocalSession session, XaConnection connection, CancellationToken cancellation)
     {

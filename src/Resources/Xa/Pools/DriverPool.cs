@@ -48,7 +48,9 @@ internal sealed class DriverPool
 
     public int Size { get; }
 
-    /// <summary>Its one place stands for the database's write lock. The driver would poll for that.</summary>
+    /// <summary>
+    /// True if the pool has size 1, and stands for the database's write lock. The driver would poll for that lock.
+    /// </summary>
     public bool IsWriteLock { get; }
 
     /// <summary>How long the driver waits for a connection; 0 for no limit.</summary>
@@ -59,7 +61,7 @@ internal sealed class DriverPool
 
     /// <summary>True if an unpooled connection has the application's type mappings and session settings.</summary>
     public bool CanBypass => (CreateUnpooled is not null && !IsWriteLock)
-        || MySqlNames.SourceType.IsTypeOf(_database.Source); // its clones keep the callbacks
+        || MySqlNames.SourceType.IsTypeOf(_database.Source); // MySqlConnector's cloned connections keep the callbacks
 
     public ValueTask<DbConnection> OpenAsync(CancellationToken cancellation)
     {
@@ -137,7 +139,7 @@ internal sealed class DriverPool
     {
         if ((connection.State & ConnectionState.Open) == 0)
         {
-            return; // the driver knows that it is broken
+            return; // the driver knows that the connection is broken
         }
 
         ClearPoolOf(connection);
@@ -177,11 +179,15 @@ internal sealed class DriverPool
             one.IsStatic && one.GetParameters() is [var only] && only.ParameterType.IsInstanceOfType(connection))
             is { } clear)
         {
-            clear.Invoke(null, BindingFlags.DoNotWrapExceptions, null, [connection], null); // most drivers have it
+            // Most drivers have a static ClearPool method.
+            clear.Invoke(null, BindingFlags.DoNotWrapExceptions, null, [connection], null);
         }
     }
 
-    /// <summary>CloneWith keeps the password, which a data source does not show.</summary>
+    /// <summary>
+    /// Creates an unpooled connection with CloneWith, which keeps the password. A data source does not expose the
+    /// password.
+    /// </summary>
     private DbConnection Clone()
     {
         DbConnection pooled = _database.Source.CreateConnection();

@@ -6,7 +6,9 @@ using Ccr.Protocol.Messages;
 namespace Ccr.Resources.Xa;
 
 /// <summary>A transaction of this process, for as long as it holds a connection or waits for one.</summary>
-/// <param name="owner">Its <see cref="AtomicAction"/>, or its <see cref="BranchContext"/> in a service.</param>
+/// <param name="owner">
+/// The transaction's <see cref="AtomicAction"/>, or its <see cref="BranchContext"/> in a service.
+/// </param>
 internal sealed class OpenTransaction(object owner)
 {
     private static readonly Dictionary<object, OpenTransaction> ByOwner = new(ReferenceEqualityComparer.Instance);
@@ -19,19 +21,22 @@ internal sealed class OpenTransaction(object owner)
 
     public static IReadOnlyCollection<OpenTransaction> All => ByOwner.Values;
 
-    /// <summary>UTC ticks. Replicas compare it to choose a victim, so a wrong clock changes only who that is.</summary>
+    /// <summary>
+    /// The start time in UTC ticks. Replicas compare it to choose a victim, so a wrong clock changes only which
+    /// transaction is the victim.
+    /// </summary>
     public long Began { get; } = RunAttempt.Current?.Began ?? DateTime.UtcNow.Ticks;
 
-    /// <summary>Its <see cref="AtomicAction"/> or its <see cref="BranchContext"/>.</summary>
+    /// <summary>The transaction's <see cref="AtomicAction"/> or <see cref="BranchContext"/>.</summary>
     public object Owner => owner;
 
     /// <summary>True for a service's branch of a caller's transaction.</summary>
     public bool IsOfService => owner is BranchContext;
 
-    /// <summary>True if it has called a service, where it probably holds a connection.</summary>
+    /// <summary>True if the transaction has called a service, where it probably holds a connection.</summary>
     public bool HasCalled => owner is AtomicAction { BeganWithServers: > 0 } or BranchContext { HasCalled: true };
 
-    /// <summary>True if it may hold locks and connections in other processes.</summary>
+    /// <summary>True if the transaction may hold locks and connections in other processes.</summary>
     public bool HasOtherParts => IsOfService || HasCalled;
 
     public List<PoolTicket> Tickets { get; } = new(2);
@@ -39,7 +44,7 @@ internal sealed class OpenTransaction(object owner)
     /// <summary>The tickets of inner transactions, which must end before this one continues.</summary>
     public List<PoolTicket> InnerTickets => field ??= [];
 
-    /// <summary>As the deadlock detector saw it last.</summary>
+    /// <summary>The state at the deadlock detector's last reading.</summary>
     public bool WaitsForLock { get; set; }
 
     /// <inheritdoc cref="WaitsForLock"/>
@@ -68,7 +73,9 @@ internal sealed class OpenTransaction(object owner)
         }
     }
 
-    /// <summary>True for the driver's connection of a branch, and for its lent copies.</summary>
+    /// <summary>
+    /// True for the driver's connection of a branch, and for the copies of it that the application has borrowed.
+    /// </summary>
     public static bool HasSession(DbConnection connection)
     {
         int backend = DriverTraits.BackendOf(connection);
@@ -85,7 +92,7 @@ internal sealed class OpenTransaction(object owner)
         return Find(owner) ?? (ByOwner[owner] = new OpenTransaction(owner));
     }
 
-    /// <summary>Names one of its databases for people in other applications.</summary>
+    /// <summary>Names one of the transaction's databases, for messages that other applications show.</summary>
     public string PlaceIn(string database) =>
         $"{database} at {((owner as AtomicAction)?.Manager ?? (owner as BranchContext)?.Manager)?.Node}";
 
@@ -97,12 +104,12 @@ internal sealed class OpenTransaction(object owner)
         }
     }
 
-    /// <summary>Makes it rollback-only. False if its commit has begun.</summary>
+    /// <summary>Makes the transaction rollback-only. Returns false if its commit has begun.</summary>
     public bool TryMakeVictim(Refusal why)
     {
         if (owner is BranchContext branch)
         {
-            _deadlock = why; // the refusal cancels the statement, whose error needs the reason
+            _deadlock = why; // first: Refuse cancels the statement, whose error needs the reason
             _deadlock = branch.Refuse(why) ? why : null;
         }
         else if (owner is AtomicAction action && action.State.TryMarkRollbackOnly(why))
@@ -123,6 +130,9 @@ internal sealed class OpenTransaction(object owner)
 
     public void Log(string line) => Lines?.Warn(line);
 
-    /// <summary>The same, but as a warning also in a service, which logs other lines as information.</summary>
+    /// <summary>
+    /// Like <see cref="Log"/>, but also a service logs the line as a warning. A service logs other lines as
+    /// information.
+    /// </summary>
     public void Warn(string line) => ((owner as BranchContext)?.ServerOptions.Warnings ?? Lines)?.Warn(line);
 }

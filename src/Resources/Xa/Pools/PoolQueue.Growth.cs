@@ -8,13 +8,15 @@ internal sealed partial class PoolQueue
 {
     private const int ConnectsMax = 8;
 
-    /// <summary>After so long without a connection the server may be down, which only the driver can report.</summary>
+    /// <summary>
+    /// If no connection has opened for this long, the server may be down, which only the driver can report.
+    /// </summary>
     private const int ConnectStallMs = 2_000;
 
-    /// <summary>Drivers close their idle connections after a few minutes.</summary>
+    /// <summary>How long the peak is remembered. Drivers close their idle connections after a few minutes.</summary>
     private const int PeakMs = 60_000;
 
-    /// <summary>The most connections that were in use lately. The driver is assumed to have so many.</summary>
+    /// <summary>The most connections that were in use lately. The driver is assumed to have that many open.</summary>
     private (int Count, long AtMs) _peak;
 
     private int _open;

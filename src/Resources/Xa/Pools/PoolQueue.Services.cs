@@ -25,8 +25,8 @@ internal sealed partial class PoolQueue
     }
 
     /// <summary>
-    /// Keeps a reserve after a deadlock across services. If the application's own transactions had filled the pool,
-    /// the requests of other applications may use the reserve without asking whether their callers hold a connection.
+    /// Keeps a reserve after a deadlock across services. If the application's own transactions had filled the pool, the
+    /// requests of other applications may use the reserve without checking whether their callers hold a connection.
     /// </summary>
     public void KeepReserveAcrossServices()
     {

@@ -17,7 +17,10 @@ internal sealed partial class PoolQueue(DriverPool driver)
     /// <summary>Finding the server's limit reconnects the pool, so a large pool tries less often.</summary>
     private const int ServerLimitMsPerConnection = 500;
 
-    /// <summary>An outer transaction ends during an inner one only if it does not wait for that one.</summary>
+    /// <summary>
+    /// How long an inner transaction waits for its outer transaction's write lock. The outer one can end meanwhile only
+    /// if it does not wait for the inner one.
+    /// </summary>
     private const int OuterLockTimeoutMs = 2_000;
 
     private readonly LinkedList<PoolTicket> _admitted = [], _starting = [], _continuing = [];
@@ -31,7 +34,7 @@ internal sealed partial class PoolQueue(DriverPool driver)
     /// <summary>When a transaction last asked for a connection, or returned one.</summary>
     public long UsedAtMs => Volatile.Read(ref _usedAtMs);
 
-    /// <summary>The tickets that have a place in the pool.</summary>
+    /// <summary>The tickets that count against the pool's size.</summary>
     public IEnumerable<PoolTicket> Admitted => _admitted;
 
     public bool IsFull => _admitted.Count >= Size;
@@ -43,7 +46,9 @@ internal sealed partial class PoolQueue(DriverPool driver)
     /// <summary>Connections that only a transaction which holds another one may take.</summary>
     private int Reserve => NowMs < _reserve.UntilMs ? Math.Min(_reserve.Count, Size - 1) : 0;
 
-    /// <summary>Opens a connection for a transaction. The caller returns the ticket after it has closed that.</summary>
+    /// <summary>
+    /// Opens a connection for a transaction. The caller returns the ticket after it has closed the connection.
+    /// </summary>
     public async ValueTask<(DbConnection, PoolTicket)> OpenAsync(object owner, CancellationToken cancellation)
     {
         long began = NowMs;
@@ -96,7 +101,7 @@ internal sealed partial class PoolQueue(DriverPool driver)
         }
     }
 
-    /// <summary>Gives the free places to waiting tickets. The caller holds the lock.</summary>
+    /// <summary>Admits waiting tickets while the pool has room. The caller holds the lock.</summary>
     public void Admit()
     {
         while (Next() is { } ticket && !IsGrowing)
@@ -114,7 +119,10 @@ internal sealed partial class PoolQueue(DriverPool driver)
         Admit();
     }
 
-    /// <summary>Prevents the next deadlock. A ticket that waits in the driver shows a place that is not free.</summary>
+    /// <summary>
+    /// Reserves connections to prevent the next deadlock. Each ticket that waits in the driver shows that one more
+    /// connection is unavailable.
+    /// </summary>
     public void KeepReserve() => _reserve = (
         Math.Max(Reserve, 1 + _admitted.Count(ticket => ticket.IsWaiting)), NowMs + ReserveMs);
 
@@ -135,7 +143,7 @@ internal sealed partial class PoolQueue(DriverPool driver)
         {
             if (other.Node.List == other.Pool._starting)
             {
-                Move(other, TicketState.Queued, other.Pool._continuing); // both were opened in parallel
+                Move(other, TicketState.Queued, other.Pool._continuing); // both connections open in parallel
             }
         }
     }
@@ -235,7 +243,9 @@ internal sealed partial class PoolQueue(DriverPool driver)
         }
     }
 
-    /// <summary>Null if the ticket has changed its state, and must try again.</summary>
+    /// <summary>
+    /// Opens the ticket's connection. Returns null if the ticket has changed its state, and must try again.
+    /// </summary>
     private async ValueTask<DbConnection?> TryOpenAsync(PoolTicket ticket, CancellationToken cancellation)
     {
         bool isUnpooled;
@@ -283,8 +293,9 @@ internal sealed partial class PoolQueue(DriverPool driver)
     }
 
     /// <summary>
-    /// The server takes fewer connections than the pool, as PostgreSQL and Npgsql do by default. False if no other
-    /// transaction has one that this ticket could wait for.
+    /// Queues a ticket again, because the server accepts fewer connections than the pool allows. The defaults of
+    /// PostgreSQL and Npgsql cause that. Returns false if no other transaction has a connection that this ticket could
+    /// wait for.
     /// </summary>
     private bool Requeue(PoolTicket ticket)
     {

@@ -5,16 +5,16 @@ namespace Ccr.Resources.Xa;
 /// <summary>How far a transaction's request for a connection has come.</summary>
 internal enum TicketState
 {
-    /// <summary>It waits in the <see cref="PoolQueue"/>.</summary>
+    /// <summary>The ticket waits in the <see cref="PoolQueue"/>.</summary>
     Queued,
 
-    /// <summary>It has a place in the pool, and waits for the driver.</summary>
+    /// <summary>The ticket is admitted to the pool, and waits for the driver.</summary>
     Opening,
 
-    /// <summary>It holds a connection of the pool.</summary>
+    /// <summary>The ticket holds a connection of the pool.</summary>
     Open,
 
-    /// <summary>It has a connection outside the pool, to end a deadlock.</summary>
+    /// <summary>The ticket has a connection outside the pool, to end a deadlock.</summary>
     Unpooled,
 
     Returned,
@@ -33,20 +33,20 @@ internal sealed class PoolTicket
 
     public OpenTransaction Transaction { get; }
 
-    /// <summary>Its place in one of the queue's lists.</summary>
+    /// <summary>The ticket's node in one of the queue's lists.</summary>
     public LinkedListNode<PoolTicket> Node { get; }
 
     public TicketState State { get; set; }
 
     public long AdmittedAtMs { get; set; }
 
-    /// <summary>Completed when it leaves the queue. Null if it never had to wait.</summary>
+    /// <summary>Completes when the ticket leaves the queue. Null if the ticket never had to wait.</summary>
     public TaskCompletionSource? Admitted { get; set; }
 
     /// <summary>Ends the wait for the driver. Null if that wait holds up no other connection.</summary>
     public CancellationTokenSource? Redirect { get; set; }
 
-    /// <summary>The suspended transactions that wait with it.</summary>
+    /// <summary>The suspended outer transactions that wait together with this ticket.</summary>
     public OpenTransaction[] Outer { get; set; } = [];
 
     public XaBranch? Branch { get; set; }
@@ -54,7 +54,7 @@ internal sealed class PoolTicket
     public bool IsWaiting => State == TicketState.Queued
         || (State == TicketState.Opening && Pool.NowMs - AdmittedAtMs > OpeningMs);
 
-    /// <summary>True if other connections stay in use while it waits.</summary>
+    /// <summary>True if other connections stay in use while this ticket waits.</summary>
     public bool HoldsOthers
     {
         get
@@ -71,9 +71,11 @@ internal sealed class PoolTicket
         }
     }
 
-    /// <summary>Gives the connection back to the driver, and its place to the next ticket.</summary>
+    /// <summary>Returns the connection to the driver, and admits the next ticket.</summary>
     /// <param name="connection">The connection.</param>
-    /// <param name="isClean">True if the server has confirmed the transaction's end. If not, it is closed.</param>
+    /// <param name="isClean">
+    /// True if the server has confirmed the transaction's end. If not, the connection is closed.
+    /// </param>
     public async ValueTask ReturnAsync(DbConnection connection, bool isClean)
     {
         try
@@ -85,7 +87,7 @@ internal sealed class PoolTicket
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e) || !isClean)
         {
-            // It is broken, or has just ended its own session. Drivers report that in many ways.
+            // The connection is broken, or has just ended its own session. Drivers report that in many ways.
         }
         finally
         {

@@ -21,7 +21,7 @@ internal sealed class ServicePools
 
     /// <summary>Adds the waits for connections to the chains of the running round.</summary>
     /// <param name="parts">The transactions that wait, or of which something was reported.</param>
-    /// <param name="partOf">Finds or adds one of them.</param>
+    /// <param name="partOf">Finds or adds the part of a transaction.</param>
     /// <param name="hasWaits">See <see cref="ServiceDeadlocks.HasWaits"/>.</param>
     public void Advance(
         IReadOnlyDictionary<OpenTransaction, TransactionPart> parts, Func<OpenTransaction, TransactionPart> partOf,
@@ -68,7 +68,10 @@ internal sealed class ServicePools
         _stalled = stalled;
     }
 
-    /// <summary>Empty if a holder does not wait, because that one will return its connection.</summary>
+    /// <summary>
+    /// Returns the chains of the pool's holders. Empty if a holder does not wait, because that holder will return its
+    /// connection.
+    /// </summary>
     private static IEnumerable<WaitChain> ChainsOfHolders(
         PoolQueue pool, IReadOnlyDictionary<OpenTransaction, TransactionPart> parts)
     {
@@ -79,7 +82,9 @@ internal sealed class ServicePools
             : [];
     }
 
-    /// <summary>Admits the transaction at the origin of a cycle. False if that one no longer waits.</summary>
+    /// <summary>
+    /// Admits the transaction at the origin of a cycle. Returns false if that transaction no longer waits.
+    /// </summary>
     private static bool TryEnd(WaitChain cycle, IEnumerable<(OpenTransaction Waiter, PoolTicket Ticket)> queue)
     {
         string origin = cycle.Steps[0].Transaction;

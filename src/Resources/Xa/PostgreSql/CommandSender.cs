@@ -75,7 +75,8 @@ internal sealed class CommandSender : CommitSender
             return _batch.ExecuteNonQueryAsync(CancellationToken.None);
         }
 
-        // Also for a thread that waits: in a synchronous call, Npgsql sends all but the first statement later.
+        // The call is asynchronous even for a blocking caller. In a synchronous call, Npgsql delays all statements but
+        // the first.
         Task<DbDataReader> asked = _batch.ExecuteReaderAsync(CancellationToken.None);
         return ReadAsync(_blocks ? new(Blocking.Run(new ValueTask<DbDataReader>(asked))) : new(asked));
     }
@@ -126,7 +127,7 @@ internal sealed class CommandSender : CommitSender
         }
     }
 
-    /// <summary>Takes the whole row or nothing.</summary>
+    /// <summary>Stores the whole row in <see cref="CommitSender.Values"/>, or nothing after an error.</summary>
     private void Take(DbDataReader row)
     {
         List<string?> values = new(row.FieldCount);

@@ -1,12 +1,12 @@
 namespace Ccr.Resources.Xa;
 
 /// <summary>A statement for a <see cref="CommitSender"/>. The senders skip one without a text.</summary>
-/// <param name="Head">Its text up to the value.</param>
+/// <param name="Head">The statement's text before the value.</param>
 /// <param name="Value">The name of a branch or the key of a decision, which the sender quotes; or null.</param>
-/// <param name="Tail">Its text after the value.</param>
+/// <param name="Tail">The statement's text after the value.</param>
 internal readonly record struct CommitStatement(string? Head, string? Value = null, string Tail = "")
 {
-    /// <summary>Its row goes to <see cref="CommitSender.Values"/>.</summary>
+    /// <summary>True if the statement returns a row, which goes to <see cref="CommitSender.Values"/>.</summary>
     public bool HasRow { get; init; }
 
     /// <summary>The value of $1, in a statement that stays prepared. Only ADO.NET can send it.</summary>

@@ -3,9 +3,9 @@ using System.Data.Common;
 namespace Ccr.Resources.Xa;
 
 /// <summary>
-/// Chooses the statements that insert a decision. The session's settings must not weaken its commit. Most of that check
-/// concerns synchronous standbys, and costs more to parse and plan than the insertion. So each decision also reads
-/// whether the server has any, and the next one leaves that part out if it has none.
+/// Chooses the statements that insert a decision. The session's settings must not weaken the decision's commit. Most of
+/// that check concerns synchronous standbys, and costs more to parse and plan than the insert. So each decision also
+/// reads whether the server has such standbys. If it has none, the next decision leaves that part of the check out.
 /// </summary>
 internal sealed class DecidingServer
 {
@@ -57,8 +57,9 @@ internal sealed class DecidingServer
         }
 
         /// <summary>
-        /// Call it also after a failure, which a new standby may have caused. True if the server may just have got
-        /// standbys, so that the commit may not have waited for them as the session's settings say.
+        /// Records whether the server has standbys. Call it also after a failure, which a new standby may have caused.
+        /// Returns true if the server may just have got standbys. The session's settings may then have kept the commit
+        /// from waiting for them.
         /// </summary>
         public bool Finish()
         {

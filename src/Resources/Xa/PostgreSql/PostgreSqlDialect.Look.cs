@@ -18,7 +18,10 @@ public sealed partial class PostgreSqlDialect
             WHERE a.datid IS NULL AND r.state IS DISTINCT FROM 'backup') s (standbys, flushed)
         """;
 
-    /// <summary>A position after a transaction's writes. A standby rejects the function, and has no writer.</summary>
+    /// <summary>
+    /// An expression for a WAL position after the transaction's writes. It is null without writes. A standby would
+    /// reject the function, but has no writing transaction.
+    /// </summary>
     internal const string WritesEnd = "CASE WHEN pg_catalog.pg_current_xact_id_if_assigned() IS NOT NULL "
         + "THEN (pg_catalog.pg_current_wal_insert_lsn() - '0/0')::text END";
 

@@ -13,7 +13,9 @@ public sealed partial class PostgreSqlDialect
             AND lpad(to_hex(classid::bigint), 8, '0') || lpad(to_hex(objid::bigint), 8, '0') IN ({tags})
         """;
 
-    /// <summary>The lock is the session's, and comes before BEGIN: a query would fix the snapshot.</summary>
+    /// <summary>
+    /// Takes the tag as a session lock before BEGIN, because a query in the transaction would fix its snapshot.
+    /// </summary>
     internal override ValueTask<DbTransaction?> BeginTaggedAsync(
         DbConnection connection, string branch, IsolationLevel isolation, BranchMode mode, string? tag,
         CancellationToken cancel) =>
@@ -29,7 +31,9 @@ public sealed partial class PostgreSqlDialect
         return await BeginOwnAsync(connection, isolation, mode, cancel).ConfigureAwait(false);
     }
 
-    /// <summary>The lock waits for a statement that fixes the snapshot anyway, unlike SET and LOCK.</summary>
+    /// <summary>
+    /// Sends the lock only with a statement that fixes the snapshot anyway. SET and LOCK do not fix it.
+    /// </summary>
     bool ISessionDialect.TagTransaction(DbConnection connection, string tag, string statement) =>
         !NeedsLock(connection, tag)
         || (Query().IsMatch(statement) && DriverTraits.TrySendWithNext(connection, Locking("xact_lock", tag)));

@@ -77,7 +77,10 @@ internal sealed class PostgreSqlLockViews(DbConnection connection) : ILockViews
             | BinaryPrimitives.ReadUInt64LittleEndian([.. chunk, .. new byte[sizeof(ulong)]]))
         .Prepend(Header | (ushort)content.Length);
 
-    /// <summary>Empty for an application's own locks, and while a detector is replacing its keys.</summary>
+    /// <summary>
+    /// Decodes the published bytes. Returns none for an application's own locks, and while a detector is replacing its
+    /// keys.
+    /// </summary>
     internal static byte[] Decode(ulong[] sorted)
     {
         int length = (ushort)sorted[0];

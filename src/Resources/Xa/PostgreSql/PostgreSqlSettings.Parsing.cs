@@ -48,10 +48,10 @@ internal sealed partial class PostgreSqlSettings
     }
 
     /// <param name="match">A match of <see cref="Change"/>.</param>
-    /// <param name="sql">Its statement.</param>
-    /// <param name="code">The same without literals and comments. Null for the body of a routine.</param>
-    /// <param name="parameters">Those of the command.</param>
-    /// <param name="effects">Gets the change.</param>
+    /// <param name="sql">The statement that contains the match.</param>
+    /// <param name="code">That statement without literals and comments. Null for the body of a routine.</param>
+    /// <param name="parameters">The command's parameters.</param>
+    /// <param name="effects">Receives the change.</param>
     private static void Add(
         Match match, string sql, string? code, DbParameterCollection? parameters, SettingEffects effects)
     {
@@ -116,7 +116,10 @@ internal sealed partial class PostgreSqlSettings
             string other => other,
         };
 
-    /// <summary>SET or RESET at the start of a statement, or set_config. Transaction modes belong to all.</summary>
+    /// <summary>
+    /// SET or RESET at the start of a statement, or set_config. Transaction modes are left out, because they apply to
+    /// all connections.
+    /// </summary>
     [GeneratedRegex(
         """
         SET(?<=(^|(?<dynamic>EXECUTE\s+(FORMAT\s*\(\s*)?')|[;'$]|\*/|--.*\n|\b(BEGIN|THEN|ELSE|LOOP))\s*(RE)?SET)

@@ -38,7 +38,10 @@ internal sealed partial class PostgreSqlSettings : SettingsSql
         UNION ALL SELECT 'routine', name, code FROM routines WHERE name IN (SELECT name FROM setters)
         """;
 
-    /// <summary>The local reset returns the default. The value is put back at once.</summary>
+    /// <summary>
+    /// Selects the settings that differ from their defaults. A local reset returns the default, and the query then
+    /// restores the value at once.
+    /// </summary>
     private const string Changed = """
         SELECT name FROM (
             SELECT name, current_setting(name, true) AS value FROM unnest(string_to_array(@ccr_0, ',')) AS name
@@ -83,7 +86,10 @@ internal sealed partial class PostgreSqlSettings : SettingsSql
         "SELECT pg_catalog.current_setting(name, true) FROM unnest(string_to_array(@ccr_0, ',')) AS name",
         string.Join(',', names));
 
-    /// <summary>The role is set last: it may lack the right to set the others, and a new user resets it.</summary>
+    /// <summary>
+    /// The role is set last, because it may lack the right to set the other settings, and because a new session user
+    /// resets it.
+    /// </summary>
     public override Task WriteAsync(SettingsSession session, string[] names, Dictionary<string, object?> wanted)
     {
         (string Name, object? Value)[] steps =

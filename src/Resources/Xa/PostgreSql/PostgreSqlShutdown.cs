@@ -8,7 +8,7 @@ namespace Ccr.Resources.Xa;
 /// The old primary's shutdown checkpoint. After a clean switchover it is the last record that the promoted standby has
 /// replayed (ADR 0030). No view shows that record, so it is read from the WAL.
 /// </summary>
-/// <param name="Timeline">That of the old primary.</param>
+/// <param name="Timeline">The old primary's timeline.</param>
 /// <param name="NextXid">The new primary has not reused any transaction ID below this one.</param>
 internal sealed record PostgreSqlShutdown(long Timeline, ulong NextXid)
 {
@@ -26,7 +26,10 @@ internal sealed record PostgreSqlShutdown(long Timeline, ulong NextXid)
     private const int RecordBytes = 114, PaddedBytes = 120, DataAt = 26, PageHeaderBytes = 24;
     private const int TimelineAt = DataAt + 8, NextXidAt = DataAt + 24;
 
-    /// <summary>Null after any other failover, and where the user may not read the WAL.</summary>
+    /// <summary>
+    /// Reads the checkpoint. Returns null after any failover but a clean switchover, and if the user may not read the
+    /// WAL.
+    /// </summary>
     public static async Task<PostgreSqlShutdown?> ReadAsync(DbConnection connection, CancellationToken cancel)
     {
         try
@@ -41,7 +44,7 @@ internal sealed record PostgreSqlShutdown(long Timeline, ulong NextXid)
         }
     }
 
-    /// <summary>Takes the result of <see cref="LastReplayed"/>.</summary>
+    /// <summary>Parses the result of <see cref="LastReplayed"/>.</summary>
     public static PostgreSqlShutdown? Parse(string result) => result.Split('/') is [string end, string page, string hex]
         ? Parse(
             Convert.FromHexString(hex), long.Parse(end, CultureInfo.InvariantCulture),

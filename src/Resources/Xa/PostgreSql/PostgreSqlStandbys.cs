@@ -9,7 +9,7 @@ namespace Ccr.Resources.Xa;
 /// </summary>
 internal static class PostgreSqlStandbys
 {
-    /// <summary>Empty where the server has no synchronous standbys.</summary>
+    /// <summary>An expression for the names of the synchronous standbys. It is empty if the server has none.</summary>
     public const string Names = "pg_catalog.current_setting('synchronous_standby_names')";
 
     /// <summary>
@@ -26,8 +26,8 @@ internal static class PostgreSqlStandbys
         """;
 
     /// <summary>
-    /// An expression that makes the COMMIT of its transaction as durable as the server is configured to make it. The
-    /// application's "off" or "local" gives way to the configured value, and a configured "off" to "on". The warning
+    /// An expression that makes the COMMIT of its transaction as durable as the server is configured to make it. It
+    /// replaces the application's "off" or "local" by the configured value, and a configured "off" by "on". The warning
     /// about a cancelled wait must reach the client.
     /// </summary>
     public const string Forced =
@@ -37,9 +37,9 @@ internal static class PostgreSqlStandbys
         + "CASE pg_catalog.current_setting('client_min_messages') "
         + "WHEN 'error' THEN pg_catalog.set_config('client_min_messages', 'warning', true) ELSE '' END";
 
-    // Only a transaction that has written to the WAL waits. This one needs no table and no right. Logical decoding
-    // drops the message, because it is rolled back. A backend goes on waiting after its client has given up, so the
-    // lock limits them to eight.
+    // Only a transaction that has written to the WAL waits for standbys. This write needs no table and no privilege.
+    // Logical decoding drops the message, because it is rolled back. A backend keeps waiting after its client has given
+    // up, so the advisory lock limits such backends to eight.
     private const string Write = $"""
         BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE; SET LOCAL lock_timeout = '2s';
         SELECT {Forced}, pg_catalog.pg_advisory_xact_lock(1128486449, pg_catalog.pg_backend_pid() % 8);
@@ -50,7 +50,10 @@ internal static class PostgreSqlStandbys
         await Sql.ScalarAsync(connection, $"SELECT {Names} <> '' AND NOT pg_catalog.pg_is_in_recovery()", cancel)
             .ConfigureAwait(false) is true;
 
-    /// <summary>Returns at once where there are none. The connection has no transaction.</summary>
+    /// <summary>
+    /// Waits for the synchronous standbys, and returns at once if there are none. The connection must have no
+    /// transaction.
+    /// </summary>
     public static async Task AwaitIfAnyAsync(DbConnection connection, CancellationToken cancel)
     {
         if (await HasAnyAsync(connection, cancel).ConfigureAwait(false))
@@ -59,10 +62,10 @@ internal static class PostgreSqlStandbys
         }
     }
 
-    /// <summary>For a server that is known to have some.</summary>
-    /// <param name="connection">Has no transaction, or the empty one that pins it.</param>
+    /// <summary>Waits for the synchronous standbys of a server that is known to have some.</summary>
+    /// <param name="connection">A connection without a transaction, or with the empty transaction that pins it.</param>
     /// <param name="cancel">Ends the wait.</param>
-    /// <param name="isPinned">See <see cref="PreparedSession"/>. It stays pinned.</param>
+    /// <param name="isPinned">See <see cref="PreparedSession"/>. The connection stays pinned.</param>
     /// <param name="blocks">See <see cref="Sql"/>.</param>
     public static async Task AwaitAsync(
         DbConnection connection, CancellationToken cancel, bool isPinned = false, bool blocks = false)

@@ -14,7 +14,7 @@ internal readonly record struct SimpleQueries(byte[] Messages, int Count)
     /// <summary>Texts and values must be plain ASCII, which every client encoding shares.</summary>
     /// <param name="statements">At least one has a text.</param>
     /// <param name="oneByOne">Each statement is a query. Otherwise they are one query.</param>
-    /// <param name="spare">Is overwritten and used, if it has the right length.</param>
+    /// <param name="spare">A buffer that is reused if it has the right length.</param>
     public static SimpleQueries Of(ReadOnlySpan<CommitStatement> statements, bool oneByOne, byte[]? spare = null)
     {
         int count = oneByOne ? CommitStatement.CountOf(statements) : 1, length = count * HeaderBytes;

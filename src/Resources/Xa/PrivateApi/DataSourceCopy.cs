@@ -10,14 +10,18 @@ namespace Ccr.Resources.Xa;
 /// </summary>
 internal static class DataSourceCopy
 {
-    /// <summary>Npgsql's own property leaves the password out.</summary>
+    /// <summary>
+    /// Returns a data source's connection string with its password, which Npgsql's own property leaves out.
+    /// </summary>
     public static string ConnectionStringOf(DbDataSource source) =>
         NpgsqlNames.Settings.ValueOf(source) is DbConnectionStringBuilder settings
             ? settings.ConnectionString
             : source.ConnectionString;
 
     /// <param name="original">The application's data source.</param>
-    /// <param name="plain">One of the same driver, with the connection string for the copy. It is disposed of.</param>
+    /// <param name="plain">
+    /// A data source of the same driver, with the connection string for the copy. This method disposes of it.
+    /// </param>
     /// <param name="isQuiet">True if the copy logs and traces as <paramref name="plain"/> does.</param>
     /// <exception cref="DriverException">This version of the driver has other private members.</exception>
     public static DbDataSource Create(DbDataSource original, DbDataSource plain, bool isQuiet)
@@ -34,7 +38,9 @@ internal static class DataSourceCopy
         }
     }
 
-    /// <summary>Returns what makes a source of Npgsql from its settings. Null if the constructor differs.</summary>
+    /// <summary>
+    /// Returns a function that creates an Npgsql data source from its settings. Null if the constructor differs.
+    /// </summary>
     public static Func<object, DbDataSource>? MakerOf(MemberInfo? constructor, object configuration) =>
         constructor is ConstructorInfo create && create.GetParameters() is [_, var second, .. var rest]
         && second.ParameterType == configuration.GetType() && Array.TrueForAll(rest, one => one.HasDefaultValue)

@@ -29,11 +29,17 @@ internal sealed class DriverSubclass(DriverSubclass.Maker command, DriverSubclas
 
     internal delegate IDriverStatement Maker(DbConnection lent, ManagedStatement statement);
 
-    /// <summary>Null where the classes are sealed or missing, or no code can be generated (native AOT).</summary>
+    /// <summary>
+    /// Returns the subclasses for a driver. Null if its classes are sealed or missing, or if no code can be generated
+    /// (native AOT).
+    /// </summary>
     public static DriverSubclass? For(DbConnection lent) =>
         Known.GetValue(lent.GetType(), static type => new Lazy<DriverSubclass?>(() => Generate(type))).Value;
 
-    /// <summary>Its Connection is the owner, or the lent one for programs that cast it to Npgsql's class.</summary>
+    /// <summary>
+    /// Creates a command. Its Connection property returns the owner, or the driver's connection for programs that cast
+    /// it to Npgsql's class.
+    /// </summary>
     public DbCommand CreateCommand(IStatementOwner owner, DbConnection lent, bool showsLent)
     {
         ManagedStatement statement = new(owner, lent, showsLent);

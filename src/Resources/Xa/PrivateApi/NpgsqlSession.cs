@@ -19,7 +19,9 @@ internal abstract class NpgsqlSession : CommitSender
     private static readonly ConcurrentDictionary<Type, MethodInvoker?> Connectors = new();
     private static readonly ConditionalWeakTable<object, NpgsqlSession?> Known = [];
 
-    /// <summary>Npgsql has copied these messages, so the next ones of the same length can overwrite them.</summary>
+    /// <summary>
+    /// The last messages. Npgsql has copied them, so the next messages of the same length can reuse their buffer.
+    /// </summary>
     private SimpleQueries _last;
 
     /// <summary>True if a transaction is open. The server reports that with each response.</summary>
@@ -28,7 +30,10 @@ internal abstract class NpgsqlSession : CommitSender
     /// <summary>True if Npgsql writes each command to the application's log.</summary>
     protected abstract bool LogsCommands { get; }
 
-    /// <summary>Null for another driver, and for a statement that has to appear in a trace or in a log.</summary>
+    /// <summary>
+    /// Returns the connection's direct sender. Null for another driver, and if a statement has to appear in a trace or
+    /// in a log.
+    /// </summary>
     public static NpgsqlSession? Of(DbConnection connection) =>
         Connectors.GetOrAdd(connection.GetType(), FindConnector) is { } property
         && connection.State == ConnectionState.Open && !DriverSpans.IsNpgsqlTraced
@@ -131,7 +136,7 @@ internal abstract class NpgsqlSession : CommitSender
                     }
                     catch (DbException e) when (connection.State == ConnectionState.Open)
                     {
-                        error ??= e; // Npgsql throws it when the response has ended
+                        error ??= e; // Npgsql throws the error when the response has ended
                         responses--;
                     }
                 }

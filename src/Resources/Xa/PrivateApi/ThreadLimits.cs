@@ -17,7 +17,7 @@ internal sealed class ThreadLimits
     public static bool AreFixed => s_areFixed;
 
     /// <param name="replacements">Threads to add to the application's minimum, up to its maximum.</param>
-    /// <param name="required">Threads without which the pool is deadlocked, whatever the limits say; or 0.</param>
+    /// <param name="required">Threads without which the pool is deadlocked, regardless of the limits; or 0.</param>
     public void Apply(int replacements, int required)
     {
         ThreadPool.GetMinThreads(out int min, out int minPorts);
@@ -57,7 +57,8 @@ internal sealed class ThreadLimits
 
         limit.SetValue(pool, (short)value);
 
-        // The pool reads the field again only when it hears of a blocked thread. A driver's socket tells it nothing.
+        // The pool reads the field again only when it is notified of a blocked thread. A thread that blocks on a
+        // driver's socket sends no such notification.
         if (DotNetNames.ThreadUnblocked.InvokerFor(pool) is { } unblocked
             && DotNetNames.ThreadBlocked.InvokerFor(pool)?.Invoke(pool) is true)
         {

@@ -2,7 +2,9 @@ using System.Net.Sockets;
 
 namespace Ccr.Resources.Xa;
 
-/// <summary>Tells a failed connect or login from a lost answer. Drivers throw the same types for both.</summary>
+/// <summary>
+/// Distinguishes a failed connect or login from a lost response. Drivers throw the same types for both.
+/// </summary>
 internal static class ConnectFailure
 {
     private const string Key = "Ccr.ConnectFailure";

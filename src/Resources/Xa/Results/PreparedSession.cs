@@ -8,6 +8,6 @@ namespace Ccr.Resources.Xa;
 /// </param>
 internal readonly record struct PreparedSession(bool IsPinned, bool HasOtherRole, bool MayMissStandbys)
 {
-    /// <summary>Those of the branch's database; null in recovery.</summary>
+    /// <summary>The session hints of the branch's database. Null in recovery.</summary>
     public SessionHints? Hints { get; init; }
 }

@@ -15,7 +15,7 @@ internal sealed class SessionHints
 
     /// <summary>
     /// True once a session has had another role or synchronous standbys. From then on PREPARE also reads the session's
-    /// settings. Without them the commit is equally safe, and takes a further round trip in those two cases.
+    /// settings. Without that reading the commit is equally safe, and takes a further round trip in those two cases.
     /// </summary>
     public bool ReadsSettings
     {

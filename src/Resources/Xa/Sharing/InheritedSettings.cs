@@ -1,15 +1,17 @@
 namespace Ccr.Resources.Xa;
 
 /// <summary>
-/// What a connection gets of the settings that other connections of its branch have made. SET LOCAL holds for the
-/// whole transaction, so it reaches those that have no value of their own. A plain SET stays with its connection. The
-/// program may expect either, so a connection that depends on this rule causes a warning.
+/// The settings that a connection inherits from the other connections of its branch. SET LOCAL holds for the whole
+/// transaction, so it reaches the connections that have no value of their own. A plain SET stays with its connection.
+/// The program may expect either behavior, so a connection that depends on this rule causes a warning.
 /// </summary>
 internal sealed class InheritedSettings(XaBranch branch)
 {
     private readonly Dictionary<string, Dictionary<ConnectionSettings, Made>> _made = [];
 
-    /// <summary>The settings that only others have made, and whether the current connection has them.</summary>
+    /// <summary>
+    /// The settings that only other connections have made, and whether the current connection inherits each.
+    /// </summary>
     private readonly Dictionary<string, bool> _ofOthers = [];
     private bool _isReported;
 
@@ -22,17 +24,17 @@ internal sealed class InheritedSettings(XaBranch branch)
         _made[name][by] = new Made(value, isLocal);
     }
 
-    /// <summary>The setting has a new default for all connections.</summary>
+    /// <summary>Forgets a setting, because it has a new default for all connections.</summary>
     public void Remove(string name) => _made.Remove(name);
 
     /// <summary>True if another connection has changed the setting.</summary>
     public bool IsMadeByOther(ConnectionSettings own, string name) =>
         _made.GetValueOrDefault(name)?.Keys.Any(one => one != own) == true;
 
-    /// <summary>The session passes to another connection.</summary>
-    /// <param name="next">That connection.</param>
-    /// <param name="wanted">Its values. Those that it inherits are replaced.</param>
-    /// <param name="isUnset">True for a setting that it has not made, and that its statement does not make.</param>
+    /// <summary>Applies the inherited values when the session passes to another connection.</summary>
+    /// <param name="next">The connection that gets the session.</param>
+    /// <param name="wanted">The values for that connection. The inherited values are written into it.</param>
+    /// <param name="isUnset">True for a setting that neither the connection nor its current statement sets.</param>
     /// <param name="hasDefault">True for a setting that the program has given a value for all connections.</param>
     public void Apply(
         ConnectionSettings next, Dictionary<string, object?> wanted, Func<string, bool> isUnset,
@@ -57,7 +59,10 @@ internal sealed class InheritedSettings(XaBranch branch)
         }
     }
 
-    /// <summary>The current connection executes a statement. After one setting it may make the rest.</summary>
+    /// <summary>
+    /// Warns if the current connection's statement depends on the inheritance rule. A statement that makes a setting
+    /// postpones the warning, because the connection may make the other settings next.
+    /// </summary>
     public void Executes(SettingEffects? effects, bool makesSettings)
     {
         if (_isReported || _ofOthers.Count == 0)

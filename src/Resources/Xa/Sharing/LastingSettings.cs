@@ -4,8 +4,8 @@ using System.Text.RegularExpressions;
 namespace Ccr.Resources.Xa;
 
 /// <summary>
-/// The settings that an open connection has made for its whole session. It gets another session when a transaction
-/// begins or ends. The changes are then repeated. The values of a change that cannot be repeated are read from the
+/// The session-level settings that an open connection has made. The connection gets another session when a transaction
+/// begins or ends. Its changes are then repeated there. If a change cannot be repeated, its values are read from the
 /// old session. If that is not possible either, statements are rejected until the change is made again.
 /// </summary>
 internal sealed class LastingSettings(XaDatabase database, SettingsSql sql)
@@ -51,8 +51,11 @@ internal sealed class LastingSettings(XaDatabase database, SettingsSql sql)
         ];
     }
 
-    /// <summary>A rollback may have undone changes. So they are not repeated, and their values are read.</summary>
-    /// <param name="since">The <see cref="Position"/> of its start. Null if that is not known.</param>
+    /// <summary>
+    /// Records a rollback, which may have undone changes. Those changes are not repeated. Their values are read
+    /// instead.
+    /// </summary>
+    /// <param name="since">The <see cref="Position"/> to which the rollback returns, or null if it is unknown.</param>
     public void RolledBack(int? since)
     {
         if (sql.IsTransactional && Position > (since ??= _sessionStart))
@@ -127,7 +130,7 @@ internal sealed class LastingSettings(XaDatabase database, SettingsSql sql)
         }
     }
 
-    /// <summary>Asks the catalog which of the lost changes and calls matter.</summary>
+    /// <summary>Uses the catalog to find which of the lost changes and calls matter.</summary>
     public async Task<bool> ClassifyAsync(SettingsSession session)
     {
         if (_entries.Exists(static entry => entry is { IsLost: true, AffectsAll: null }))
@@ -139,10 +142,15 @@ internal sealed class LastingSettings(XaDatabase database, SettingsSql sql)
         return true;
     }
 
-    /// <summary>Called in a statement's turn. A statement that makes a setting may always run.</summary>
+    /// <summary>
+    /// Rejects a statement that may depend on a lost setting. A statement that makes a setting may always run. The
+    /// statement has exclusive use of the session during the call.
+    /// </summary>
     /// <param name="statement">A command or a batch.</param>
-    /// <param name="effects">Its effects.</param>
-    /// <param name="session">A branch's session. Null outside a transaction, where opening has classified.</param>
+    /// <param name="effects">The statement's effects.</param>
+    /// <param name="session">
+    /// A branch's session. Null outside a transaction, where the entries were classified when the connection opened.
+    /// </param>
     public async Task ThrowIfLostAsync(object? statement, SettingEffects? effects, SettingsSession? session)
     {
         string text = (statement as IDriverStatement)?.Text.TrimStart() ?? "";
@@ -167,11 +175,17 @@ internal sealed class LastingSettings(XaDatabase database, SettingsSql sql)
         bool IsMentioned(string name) => Regex.IsMatch(text, $@"{Regex.Escape(name)}\b", RegexOptions.IgnoreCase);
     }
 
-    /// <summary>These must precede every query of their transaction, also that of the catalog.</summary>
+    /// <summary>
+    /// True for a single SET or LOCK. Such a statement must precede every query of its transaction, including the
+    /// catalog query.
+    /// </summary>
     private static bool RunsFirst(string text) => !text.TrimEnd().TrimEnd(';').Contains(';', StringComparison.Ordinal)
         && ((string[])["SET ", "LOCK "]).Any(verb => text.StartsWith(verb, StringComparison.OrdinalIgnoreCase));
 
-    /// <summary>For a routine whose body this login may not read, all user variables count. Otherwise null.</summary>
+    /// <summary>
+    /// If this login may not read the body of the entry's routine, returns an entry for all user variables. Otherwise
+    /// returns null.
+    /// </summary>
     private async Task<Entry?> HiddenChangesAsync(Entry entry, SettingsCatalog catalog, SettingsSession session) =>
         entry.Routine is { } routine && catalog.Follow([new(routine, [])]) is { Calls.Count: > 0 } called
         && await sql.FindComputedAsync(session, catalog, []).ConfigureAwait(false) is [_, ..] names
@@ -180,7 +194,9 @@ internal sealed class LastingSettings(XaDatabase database, SettingsSql sql)
                 catalog)
             : null;
 
-    /// <summary>Null for a call that leaves no setting behind.</summary>
+    /// <summary>
+    /// Returns the entry with the settings that it affects, or null for a call that leaves no setting behind.
+    /// </summary>
     private Entry? Classified(Entry entry, SettingsCatalog catalog)
     {
         if (entry is not { IsLost: true, AffectsAll: null })
@@ -199,20 +215,23 @@ internal sealed class LastingSettings(XaDatabase database, SettingsSql sql)
     /// <summary>A change, or the call of a routine that may have made changes.</summary>
     private sealed record Entry(LastingChange Change, string? Routine = null)
     {
-        /// <summary>The values that it has left in an earlier session, if they were read.</summary>
+        /// <summary>The values that the change has left in an earlier session, if they were read.</summary>
         public Dictionary<string, object?>? Values { get; init; }
 
         public int Position { get; init; }
 
         public bool IsUnrepeatable => Change.Sql is null && Values is null;
 
-        /// <summary>It was made in an earlier session, and cannot be repeated.</summary>
+        /// <summary>True if the change was made in an earlier session, and cannot be repeated.</summary>
         public bool IsLost { get; init; }
 
-        /// <summary>False if it matters only to statements that mention it. Null until the catalog is asked.</summary>
+        /// <summary>
+        /// False if the change matters only to statements that mention the setting. Null until the catalog was
+        /// consulted.
+        /// </summary>
         public bool? AffectsAll { get; init; }
 
-        /// <summary>What is left of it after a later change; null if nothing is.</summary>
+        /// <summary>Returns what remains of this entry after a later change, or null if nothing remains.</summary>
         public Entry? After(LastingChange later)
         {
             string[] left = [.. Change.Names.Except(later.Names)];

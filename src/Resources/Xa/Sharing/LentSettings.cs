@@ -3,22 +3,28 @@ using System.Data.Common;
 namespace Ccr.Resources.Xa;
 
 /// <summary>
-/// The connections from OpenNpgsql in one branch, which count as one. Their statements are not seen. So a change that
-/// no other connection has made is theirs, and it must stay in the session until they are disposed of.
+/// The settings of the connections that the application has borrowed with OpenNpgsql in one branch. All borrowed
+/// connections count as one. Ccr does not see their statements. So a change that no other connection has made is
+/// attributed to them. That change must stay in the session until they are disposed of.
 /// </summary>
 internal sealed class LentSettings
 {
     private readonly List<DbConnection> _copies = [];
 
-    /// <summary>Values that other connections have set. They may have set the same, which leaves no trace.</summary>
+    /// <summary>
+    /// The values that other connections have set. A borrowed connection may have set the same values, which leaves no
+    /// trace.
+    /// </summary>
     public Dictionary<string, object?> Inherited { get; } = [];
 
     public ConnectionSettings Settings { get; } = new();
 
-    /// <summary>They may have changed the session since it was last read.</summary>
+    /// <summary>True if a borrowed connection may have changed the session since it was last read.</summary>
     public bool MayHaveChanged { get; set; }
 
-    /// <summary>The session of the first connection that was opened after them. It gets their settings.</summary>
+    /// <summary>
+    /// The session of the first connection that was opened after the borrowed ones. That session gets their settings.
+    /// </summary>
     public Dictionary<string, object?>? Heir { get; private set; }
 
     public bool IsInUse
@@ -66,7 +72,10 @@ internal sealed class LentSettings
         }
     }
 
-    /// <summary>They are about to get the session. From now on it must keep its values of these settings.</summary>
+    /// <summary>
+    /// Called before a borrowed connection gets the session. From now on, the session must keep its values of these
+    /// settings.
+    /// </summary>
     public void Inherit(IEnumerable<string> names, Dictionary<string, object?>? session)
     {
         foreach (string name in names.Where(name => session?.ContainsKey(name) == true))

@@ -1,17 +1,19 @@
 namespace Ccr.Resources.Xa;
 
-/// <summary>What the text of statements, or of a routine, says about changes to the session's settings.</summary>
+/// <summary>The changes to the session's settings that the text of statements, or of a routine, shows.</summary>
 internal sealed class SettingEffects
 {
-    /// <summary>Stands in <see cref="Calls"/> for a change of a setting whose name is computed.</summary>
+    /// <summary>The key in <see cref="Calls"/> for a change of a setting whose name is computed.</summary>
     public const string Computed = "";
 
     private const int WordsMax = 256;
 
-    /// <summary>The settings that may change. A name too many costs only time.</summary>
+    /// <summary>The settings that may change. A superfluous name costs only time.</summary>
     public HashSet<string> Names { get; } = [];
 
-    /// <summary>Those that are set for the transaction only, or <see cref="Computed"/>.</summary>
+    /// <summary>
+    /// The settings that are set for the transaction only. The set may include <see cref="Computed"/>.
+    /// </summary>
     public HashSet<string> Locals => field ??= [];
 
     /// <summary>The custom settings that are read.</summary>
@@ -49,6 +51,8 @@ internal sealed class SettingEffects
 
 /// <summary>A change that stays in a session after its transaction.</summary>
 /// <param name="Names">The settings.</param>
-/// <param name="Sql">Repeats it in another session. Null if that could give another value, or do other work.</param>
+/// <param name="Sql">
+/// The SQL that repeats the change in another session. Null if that could give another value, or do other work.
+/// </param>
 /// <param name="Parameters">The values of @ccr_0, @ccr_1 and so on.</param>
 internal sealed record LastingChange(string[] Names, string? Sql = null, params object?[] Parameters);

@@ -7,7 +7,7 @@ namespace Ccr.Resources.Xa;
 internal sealed record SettingsCatalog(string[] Names, HashSet<string> Known, ILookup<string, SettingEffects> Routines)
 {
     /// <summary>What these calls may change, also through further calls. Null if they change nothing.</summary>
-    /// <returns>Its only call is <see cref="SettingEffects.Computed"/>, if a name is computed.</returns>
+    /// <returns>The effects. Their only call is <see cref="SettingEffects.Computed"/>, if a name is computed.</returns>
     public SettingEffects? Follow(IEnumerable<KeyValuePair<string, HashSet<string>>> calls)
     {
         SettingEffects all = new();

@@ -2,10 +2,10 @@ using System.Data.Common;
 
 namespace Ccr.Resources.Xa;
 
-/// <summary>A session during a statement's turn.</summary>
+/// <summary>A session, while one statement has exclusive use of it.</summary>
 /// <param name="Connection">The driver's connection.</param>
 /// <param name="Blocks">True for a synchronous caller, which must not depend on the thread pool.</param>
-/// <param name="Cancellation">That of the statement.</param>
+/// <param name="Cancellation">The statement's cancellation token.</param>
 internal readonly record struct SettingsSession(DbConnection Connection, bool Blocks, CancellationToken Cancellation)
 {
     /// <summary>Returns the values of all rows. The parameters are @ccr_0, @ccr_1 and so on.</summary>

@@ -30,7 +30,9 @@ internal abstract partial class SettingsSql
     /// <summary>True if a rollback undoes a change.</summary>
     public virtual bool IsTransactional => false;
 
-    /// <summary>Null for a command or batch that has nothing to do with settings, as most have.</summary>
+    /// <summary>
+    /// Returns the effects of a command or batch. Null if it has nothing to do with settings, which is the usual case.
+    /// </summary>
     public SettingEffects? EffectsOf(object? statement)
     {
         SettingEffects? effects = null;
@@ -65,7 +67,9 @@ internal abstract partial class SettingsSql
     public abstract Task<string[]?> FindComputedAsync(
         SettingsSession session, SettingsCatalog catalog, HashSet<string> words);
 
-    /// <summary>Those of the settings that differ from their defaults. Needed only for OpenNpgsql.</summary>
+    /// <summary>
+    /// Returns the settings among <paramref name="names"/> that differ from their defaults. Only OpenNpgsql needs this.
+    /// </summary>
     public virtual Task<object?[]> FindChangedAsync(SettingsSession session, IEnumerable<string> names) =>
         Task.FromResult<object?[]>([]);
 
@@ -81,13 +85,15 @@ internal abstract partial class SettingsSql
     /// <summary>Gives the named settings the values that they have in <paramref name="wanted"/>.</summary>
     public abstract Task WriteAsync(SettingsSession session, string[] names, Dictionary<string, object?> wanted);
 
-    /// <summary>The same for the rest of the session, and not only for the transaction.</summary>
+    /// <summary>
+    /// Like <see cref="WriteAsync"/>, but for the rest of the session, and not only for the transaction.
+    /// </summary>
     public virtual Task WriteLastingAsync(SettingsSession session, Dictionary<string, object?> wanted) =>
         WriteAsync(session, [.. wanted.Keys], wanted);
 
     /// <param name="sql">A command's text, or a routine's body.</param>
     /// <param name="parameters">Null for a routine's body.</param>
-    /// <param name="effects">Made when the first effect is found.</param>
+    /// <param name="effects">Receives the effects. It is created when the first effect is found.</param>
     protected abstract void FindChanges(string sql, DbParameterCollection? parameters, ref SettingEffects? effects);
 
     protected abstract Task<SettingsCatalog> ReadCatalogAsync(SettingsSession session);

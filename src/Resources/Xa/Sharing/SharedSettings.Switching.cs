@@ -5,12 +5,16 @@ namespace Ccr.Resources.Xa;
 /// <content>Reads the settings of the last connection, and restores those of the next.</content>
 internal sealed partial class SharedSettings
 {
-    /// <summary>The session that has a setting whose name Ccr could not find. No other one can be restored.</summary>
+    /// <summary>
+    /// The session that has a setting whose name Ccr could not find. While it is set, no other session can be restored.
+    /// </summary>
     private Values? _withUnknown;
 
     /// <param name="next">The connection that gets the session.</param>
-    /// <param name="effects">Those of its statement.</param>
-    /// <param name="isCertain">False if only the call of a routine that changes settings makes this necessary.</param>
+    /// <param name="effects">The effects of that connection's statement.</param>
+    /// <param name="isCertain">
+    /// False if the only reason for the switch is the call of a routine that may change settings.
+    /// </param>
     /// <param name="session">The branch's session.</param>
     private async ValueTask<bool> SwitchAsync(
         ConnectionSettings next, SettingEffects? effects, bool isCertain, SettingsSession session)
@@ -39,7 +43,7 @@ internal sealed partial class SharedSettings
             _withUnknown = _current;
         }
 
-        (_last, _byLast, _applied) = (null, null, actual); // after a failure, the values are nobody's
+        (_last, _byLast, _applied) = (null, null, actual); // if the restore fails, the values belong to no connection
         await RestoreAsync(next, actual, IsMadeNext, session).ConfigureAwait(false);
         _current = next.Session ?? _current;
         Executes(next, effects, callsSetter: setters is not null);
@@ -51,7 +55,7 @@ internal sealed partial class SharedSettings
 
         bool IsMadeNext(string name) => effects?.Names.Contains(name) == true || setters?.Names.Contains(name) == true;
 
-        // The name may also be one that the schema reads.
+        // The computed name may also be one that the schema reads.
         bool IsCustomValue(KeyValuePair<string, object?> one) => one.Value is not (null or "")
             && one.Key.Contains('.', StringComparison.Ordinal) && !changed.Contains(one.Key);
     }
@@ -100,7 +104,8 @@ internal sealed partial class SharedSettings
                 ? await ReadAsync(session, names).ConfigureAwait(false)
                 : wanted;
 
-            // The last statement may have been meant for the lent connection too, so it must not be undone in silence.
+            // The last statement may have been meant for the borrowed connection too, so it must not be undone
+            // silently.
             lent?.ThrowIfOverwritten(Array.FindAll(different, name => !next.Own.ContainsKey(name)), branch.Database);
         }
     }

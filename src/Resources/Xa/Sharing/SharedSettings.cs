@@ -21,7 +21,7 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
     private SettingEffects? _byLast;
     private bool _isUsedDirectly;
 
-    /// <summary>Its lock also guards <see cref="Sessions"/>.</summary>
+    /// <summary>The sessions of closed connections. The lock on this list also guards <see cref="Sessions"/>.</summary>
     private List<Values> Idle => LazyInitializer.EnsureInitialized(ref _idle, static () => []);
 
     private List<Values> Sessions => field ??= [];
@@ -38,7 +38,7 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
     private bool HasOtherDefaults => !sql.CanReset || HasOwnDefaults;
 
     /// <param name="branch">The branch.</param>
-    /// <param name="sql">Its engine's statements.</param>
+    /// <param name="sql">The statements of the branch's engine.</param>
     /// <param name="isUsedDirectly">The branch's own connection has executed statements, none with an effect.</param>
     public static SharedSettings Of(XaBranch branch, SettingsSql sql, bool isUsedDirectly)
     {
@@ -51,7 +51,10 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
         return settings;
     }
 
-    /// <summary>Like the driver, it reuses the session of a connection that was closed in this transaction.</summary>
+    /// <summary>
+    /// Gives a connection its session. Like the driver, this reuses the session of a connection that was closed in this
+    /// transaction.
+    /// </summary>
     public void Open(ConnectionSettings connection)
     {
         lock (Idle)
@@ -82,7 +85,10 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
         }
     }
 
-    /// <summary>A library gets the session. What has been set before is read now, or it would count as its.</summary>
+    /// <summary>
+    /// Called when a library borrows the session. The earlier settings are read now, because they would otherwise be
+    /// attributed to the library.
+    /// </summary>
     public void Lend(DbConnection copy)
     {
         _lent ??= new();
@@ -103,7 +109,9 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
         _lent.Add(copy);
     }
 
-    /// <summary>Called in a statement's turn, before it is executed.</summary>
+    /// <summary>
+    /// Applies a connection's settings before its statement runs. The statement has exclusive use of the session.
+    /// </summary>
     public ValueTask<bool> ApplyAsync(
         object? statement, SettingEffects? effects, IStatementOwner? owner, bool blocks, CancellationToken cancel)
     {
@@ -134,7 +142,10 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
     /// <summary>A rollback to a savepoint may bring back the values of any connection.</summary>
     public void RollsBack() => _last = _applied is null ? _last : null;
 
-    /// <summary>After a statement that may have set something: a lent connection may set the same next.</summary>
+    /// <summary>
+    /// Reads the settings after a statement that may have changed one, because a borrowed connection may change the
+    /// same setting next.
+    /// </summary>
     public ValueTask<bool> ExecutedAsync(bool blocks, CancellationToken cancel) =>
         _byLast is not null && _lent is { IsInUse: true }
             ? SwitchAsync(_lent.Settings, null, _byLast.Names.Count > 0, SessionOf(blocks, cancel))

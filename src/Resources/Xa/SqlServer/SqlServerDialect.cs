@@ -8,7 +8,9 @@ namespace Ccr.Resources.Xa;
 /// <summary>SQL Server 2016 and later, through Microsoft.Data.SqlClient (docs/SQL-SERVER.md).</summary>
 internal sealed class SqlServerDialect : DecisionDialect, ISessionDialect
 {
-    /// <summary>By name, because in Azure SQL Database DB_ID() can differ from sys.databases.database_id.</summary>
+    /// <summary>
+    /// Finds the database by name, because in Azure SQL Database DB_ID() can differ from sys.databases.database_id.
+    /// </summary>
     private const string SafetyQuery = """
         SELECT CASE
             WHEN NOT EXISTS (SELECT 1 FROM sys.databases WHERE name = DB_NAME() AND delayed_durability <> 2) THEN 1
@@ -39,7 +41,9 @@ internal sealed class SqlServerDialect : DecisionDialect, ISessionDialect
     /// <inheritdoc/>
     public override string TransactionIdQuery => "SELECT CURRENT_TRANSACTION_ID()";
 
-    /// <summary>With a schema, so that logins with different default schemas find the same decisions.</summary>
+    /// <summary>
+    /// The prefix has a schema, so that logins with different default schemas find the same decisions.
+    /// </summary>
     public override string TablePrefix => "dbo.ccr_";
 
     /// <inheritdoc/>
@@ -98,7 +102,9 @@ internal sealed class SqlServerDialect : DecisionDialect, ISessionDialect
     /// <inheritdoc/>
     internal override string SessionKeyOf(XaDatabase database) => SqlServerTarget.Of(database).SessionKey;
 
-    /// <summary>It may reach a secondary, where a decision can be missing.</summary>
+    /// <summary>
+    /// With ApplicationIntent=ReadOnly, a connection may reach a secondary, where a decision can be missing.
+    /// </summary>
     internal override string? ReadOnlySettingOf(XaDatabase database) =>
         SqlServerTarget.Of(database).HasReadOnlyIntent ? "ApplicationIntent=ReadOnly" : null;
 

@@ -12,10 +12,16 @@ internal sealed class SqlServerSession(SqlServerDialect dialect, DbConnection co
 {
     private const int UseNotSupported = 40508;
 
-    /// <summary>Records whether the server reported a commit or a rollback. SqlTransaction drops it then.</summary>
+    /// <summary>
+    /// SqlClient's internal transaction, which records whether the server reported a commit or a rollback.
+    /// SqlTransaction drops its reference at that moment.
+    /// </summary>
     private readonly object? _driverState = SqlClientNames.TransactionState.ValueOf(transaction);
 
-    /// <summary>A MARS batch may not leave a transaction open, so such a session begins only once.</summary>
+    /// <summary>
+    /// The nesting depth of the transaction. A MARS batch may not leave a transaction open, so a MARS session has no
+    /// second BEGIN.
+    /// </summary>
     private readonly int _depth = dialect.AllowsOpenReaders(connection) ? 1 : 2;
 
     /// <summary>The database that was opened first. It stores the decision.</summary>
@@ -41,7 +47,9 @@ internal sealed class SqlServerSession(SqlServerDialect dialect, DbConnection co
         Invariant($"IF @@TRANCOUNT < {_depth} BEGIN TRANSACTION; SELECT CURRENT_TRANSACTION_ID()"), blocks: false,
         cancel).ConfigureAwait(false);
 
-    /// <summary>The server tells the driver of every end. Only after an error may that report be unread.</summary>
+    /// <summary>
+    /// The server notifies the driver whenever a transaction ends. That notification can be unread only after an error.
+    /// </summary>
     public override ValueTask<LocalState> CheckAsync(bool isInDoubt, bool blocks, CancellationToken cancel) =>
         base.CheckAsync(isInDoubt && HasFailed, blocks, cancel);
 
@@ -99,7 +107,9 @@ internal sealed class SqlServerSession(SqlServerDialect dialect, DbConnection co
 
     public override bool IsRefusal(Exception error) => !_isCommitSent && Ended == LocalState.RolledBack;
 
-    /// <summary>A transaction that the application began after this one ended would keep its locks.</summary>
+    /// <summary>
+    /// Also rolls back a transaction that the application began after this one ended, because it would keep its locks.
+    /// </summary>
     public override async ValueTask EndAsync()
     {
         bool hasEndedEarly = !_isCommitted && Transaction.Connection is null;
@@ -117,7 +127,10 @@ internal sealed class SqlServerSession(SqlServerDialect dialect, DbConnection co
         call();
     }
 
-    /// <summary>After a deadlock the driver sees no transaction, and would repeat the command outside it.</summary>
+    /// <summary>
+    /// Rejects a command that has SqlClient's retry logic. After a deadlock the driver sees no transaction, and would
+    /// repeat the command outside it.
+    /// </summary>
     private void RejectRetries(object? statement)
     {
         // A SqlBatch runs a private command, which has the configured default.
@@ -131,7 +144,10 @@ internal sealed class SqlServerSession(SqlServerDialect dialect, DbConnection co
         }
     }
 
-    /// <summary>Leaves one level open, because the driver's Commit ends only one, and reports success.</summary>
+    /// <summary>
+    /// Checks that the transaction is intact, runs the statement, and leaves exactly one nesting level open. The
+    /// driver's Commit ends only one level, and reports success.
+    /// </summary>
     private async Task GuardAsync(string statement, CancellationToken cancel)
     {
         string sql = Invariant($"""
@@ -145,7 +161,10 @@ internal sealed class SqlServerSession(SqlServerDialect dialect, DbConnection co
         _isGuarded = true;
     }
 
-    /// <summary>The statement of ChangeDatabase, which has no asynchronous form. False if none was needed.</summary>
+    /// <summary>
+    /// Switches the database with USE, because ChangeDatabase has no asynchronous form. Returns false if no switch was
+    /// needed.
+    /// </summary>
     private async ValueTask<bool> UseAsync(string catalog, bool blocks, CancellationToken cancel)
     {
         if (catalog == Connection.Database)

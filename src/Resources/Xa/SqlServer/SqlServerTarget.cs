@@ -6,7 +6,10 @@ namespace Ccr.Resources.Xa;
 /// <summary>The instance, the login and the database that a connection string of SqlClient names.</summary>
 internal sealed class SqlServerTarget
 {
-    /// <summary>In a session with another value, statements would behave differently, or be less protected.</summary>
+    /// <summary>
+    /// The settings that must be equal in a shared session. With another value, statements would behave differently, or
+    /// be less protected.
+    /// </summary>
     private static readonly string[] SessionSettings =
         ["Encrypt", "TrustServerCertificate", "Column Encryption Setting", "Current Language"];
 

@@ -7,7 +7,10 @@ namespace Ccr.Resources.Xa;
 /// </summary>
 internal static class BlockedThreads
 {
-    /// <summary>Above this number only a stall adds threads. Parallel.For would take every free one.</summary>
+    /// <summary>
+    /// The most blocked threads that are replaced at once. Above this number only a stall adds threads, because
+    /// Parallel.For would take every free thread.
+    /// </summary>
     private const int ReplacedMax = 256;
     private const int ThreadsMax = 4_000;
     private const int TickMs = 10;

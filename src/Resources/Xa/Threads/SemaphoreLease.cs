@@ -1,6 +1,6 @@
 namespace Ccr.Resources.Xa;
 
-/// <summary>A place in a semaphore, until it is disposed of. The default value holds none.</summary>
+/// <summary>Releases a semaphore when it is disposed of. The default value releases nothing.</summary>
 internal readonly struct SemaphoreLease(SemaphoreSlim? semaphore) : IDisposable
 {
     public void Dispose() => semaphore?.Release();
