@@ -8,7 +8,7 @@ namespace Ccr.CcrManager.Replicas;
 
 /// <summary>
 /// A manager's links in a cluster (ADR 0027). The store has the addresses, so nodes pass on no announcements, and link
-/// only to those with which they have had a transaction.
+/// only to the nodes with which they have had a transaction.
 /// </summary>
 internal sealed class ClusterLinks(IMembership slot, LaneSet lanes, TimeProvider time)
 {
@@ -33,7 +33,7 @@ internal sealed class ClusterLinks(IMembership slot, LaneSet lanes, TimeProvider
     public bool HasSettled(NodeName node, uint epoch) =>
         _found.GetValueOrDefault(node) is { IsFree: true } found && found.Identity.Epoch >= epoch;
 
-    /// <summary>True when the store has given that start of a node. It may block.</summary>
+    /// <summary>True if the store confirms this start of a node. The call may block.</summary>
     public bool Knows(Announcement start)
     {
         // A new owner writes its address with its first heartbeat.
@@ -84,7 +84,7 @@ internal sealed class ClusterLinks(IMembership slot, LaneSet lanes, TimeProvider
         }
         catch (IOException)
         {
-            // The heartbeat reports that.
+            // The heartbeat reports the store's failure.
         }
     }
 

@@ -18,7 +18,7 @@ internal sealed class GatewayRejections(ServiceDiscovery? discovery, TimeProvide
     /// <summary>A gateway without replicas responds at once. One that takes longer has a queue.</summary>
     private const int QueuedMs = 1_000;
 
-    /// <summary>A request from before a series can be reported a little later.</summary>
+    /// <summary>A request from before a series of rejections can be reported up to this much later.</summary>
     private const int ReportMs = 300;
 
     private const long Never = long.MinValue / 2;
@@ -28,7 +28,7 @@ internal sealed class GatewayRejections(ServiceDiscovery? discovery, TimeProvide
     private long _stoppedAtMs = Never, _reachedAtMs = Never, _rejectedAtMs = Never, _seriesFromMs = Never;
     private Task<bool>? _probe;
 
-    /// <summary>Takes the replicas that offer the service, and when a request has last reached one.</summary>
+    /// <summary>Records the replicas that offer the service, and when a request last reached one.</summary>
     public void Update(NodeName[] replicas, long reachedAtMs)
     {
         lock (_lock)
@@ -38,7 +38,9 @@ internal sealed class GatewayRejections(ServiceDiscovery? discovery, TimeProvide
         }
     }
 
-    /// <summary>For a request that the gateway has just rejected.</summary>
+    /// <summary>
+    /// Called for a request that the gateway has just rejected. Returns true if the service is still running.
+    /// </summary>
     public async Task<bool> IsRunningAsync()
     {
         Task<bool> probe;
@@ -66,7 +68,9 @@ internal sealed class GatewayRejections(ServiceDiscovery? discovery, TimeProvide
 
     private bool HasStopped => time.NowMs() - _stoppedAtMs < StopMs;
 
-    /// <summary>It runs without the caller's context, because its request must not carry the transaction.</summary>
+    /// <summary>
+    /// Starts a probe without the caller's context, because the probe's request must not carry the transaction.
+    /// </summary>
     private static Task<bool> StartProbe(ServiceDiscovery discovery)
     {
         TaskCompletionSource<Task<bool>> started = new();

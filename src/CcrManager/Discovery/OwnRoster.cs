@@ -8,8 +8,8 @@ using Ccr.Protocol.Names;
 namespace Ccr.CcrManager.Replicas;
 
 /// <summary>
-/// What an embedded manager says about itself: its addresses to the store, and its services and its application's other
-/// slots to its peers. It offers a service only when the other replicas can forward requests to it.
+/// What an embedded manager publishes about itself. The store gets its addresses. Its peers get its services and its
+/// application's other slots. The manager offers a service only when the other replicas can forward requests to it.
 /// </summary>
 internal sealed class OwnRoster(
     ReplicaNetwork network, ILogHome store, bool isAdopted, LinkTable links, ServerRegistry registry)
@@ -22,7 +22,7 @@ internal sealed class OwnRoster(
 
     public SlotAddresses Addresses { get; } = new(store, network.Time);
 
-    /// <summary>As it is now.</summary>
+    /// <summary>The current roster.</summary>
     public Roster Current => new([.. Services], [.. Addresses.Owned]);
 
     private IEnumerable<string> Services =>
@@ -42,14 +42,16 @@ internal sealed class OwnRoster(
         }
     }
 
-    /// <summary>The response to a discovery request; null while it offers no service.</summary>
+    /// <summary>The response to a discovery request, or null while this replica offers no service.</summary>
     public string? Introduction()
     {
         Sync();
         return Services.Any() ? $"ccr/1 {links.Self.Node} {links.Address}" : null;
     }
 
-    /// <summary>Writes its own addresses and reads those of new owners, if needed. It does not wait.</summary>
+    /// <summary>
+    /// Writes this manager's addresses, and reads those of new owners, if needed. The work runs in the background.
+    /// </summary>
     public void Sync()
     {
         if ((IsWriteDue || IsReadDue) && Interlocked.Exchange(ref _isSyncing, 1) == 0)

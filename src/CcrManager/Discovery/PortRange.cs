@@ -19,7 +19,7 @@ internal sealed class PortRange
 
     private PortRange(int first, int last) => (_first, _count) = (first, last - first + 1);
 
-    /// <exception cref="IOException">It is no range, or too short.</exception>
+    /// <exception cref="IOException">The text is no range, or the range is too small.</exception>
     public static PortRange Parse(string text) =>
         text.Split(['-', '–'], StringSplitOptions.TrimEntries) is [string from, string to]
         && ushort.TryParse(from, NumberStyles.None, CultureInfo.InvariantCulture, out ushort first)
@@ -30,10 +30,13 @@ internal sealed class PortRange
                 $"Ccr:Ports is '{Protocol.Printable.Of(text)}'. Write a range of at least {Fixed + 1} ports, such as "
                 + "7400-7419.");
 
-    /// <summary>Returns a port that is free now. The others come in turn, so two callers get different ones.</summary>
+    /// <summary>
+    /// Returns a port that is free now. The ports other than the preferred ones are tried round-robin, so two callers
+    /// get different ports.
+    /// </summary>
     /// <param name="address">The address to listen on.</param>
     /// <param name="preferred">One of the constants, or null.</param>
-    /// <exception cref="IOException">All are in use.</exception>
+    /// <exception cref="IOException">All ports are in use.</exception>
     public int Take(IPAddress address, int? preferred)
     {
         if (preferred is { } offset && IsFree(address, _first + offset))

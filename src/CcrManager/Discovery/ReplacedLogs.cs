@@ -16,7 +16,7 @@ internal sealed class ReplacedLogs(LinkTable links, LaneSet lanes)
 {
     private readonly ConcurrentDictionary<NodeName, bool> _inUse = [];
 
-    /// <summary>Why a peer is rejected for now; null: the peer table decides.</summary>
+    /// <summary>Returns why a peer is rejected for now, or null if the peer table decides.</summary>
     public Refusal? Objection(ManagerIdentity peer)
     {
         NodeName node = peer.Node;
@@ -48,7 +48,10 @@ internal sealed class ReplacedLogs(LinkTable links, LaneSet lanes)
             : new Refusal(RefusalCode.RetryLater, $"{node} has a new log, and the old one is being checked.");
     }
 
-    /// <summary>The nodes of a quarantined transaction are not known.</summary>
+    /// <summary>
+    /// True if a transaction may involve the node. A quarantined transaction always counts, because its nodes are
+    /// unknown.
+    /// </summary>
     public static bool Involves(ActionStatus action, NodeName node) =>
         action.Superior == node || action.State == WirePhrases.HeldState
         || action.Branches.Any(one => one.To == WirePhrases.NodeLabel + node.Value);

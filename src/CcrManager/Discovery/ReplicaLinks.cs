@@ -11,12 +11,14 @@ namespace Ccr.CcrManager.Replicas;
 
 /// <summary>
 /// A manager's links with the replicas of other applications (ADR 0022). It exchanges rosters, keeps a link to each
-/// slot of the services that it calls, and tells the lanes which replicas accept new branches. For recovery it finds a
-/// slot's current owner, and asks for one if the slot is free.
+/// slot of the services that it calls, and notifies the lanes which replicas accept new branches. For recovery it finds
+/// a slot's current owner, and requests an owner if the slot is free.
 /// </summary>
 internal sealed class ReplicaLinks : IDisposable
 {
-    /// <summary>Configured peers get this long to provide a service, before its address is asked.</summary>
+    /// <summary>
+    /// Configured peers get this long to provide a service, before a discovery request goes to the service's address.
+    /// </summary>
     private const int PeersFirstMs = 2_000;
 
     private const int WantedEveryMs = 1_000;
@@ -59,7 +61,7 @@ internal sealed class ReplicaLinks : IDisposable
         (options.IsAdopted ? null : network)?.Links = this;
     }
 
-    /// <summary>Null for a manager that is no part of an application.</summary>
+    /// <summary>This manager's roster. Null for a manager that is no part of an application.</summary>
     public OwnRoster? Own { get; }
 
     public ServiceRoutes Routes { get; }
@@ -67,23 +69,26 @@ internal sealed class ReplicaLinks : IDisposable
     /// <summary>Null outside a cluster.</summary>
     public ClusterLinks? Cluster { get; }
 
-    /// <summary>False where only rosters can say where a service is.</summary>
+    /// <summary>False if only rosters can locate a service.</summary>
     public bool HasLocationServer { get; }
 
     private bool HasCertificate => _options.Network?.Certificate is not null;
 
-    /// <summary>A slot of a shared store. The log of a directory says how it was started.</summary>
+    /// <summary>True for a slot of a shared store. The identity of a directory's log includes its start.</summary>
     public static bool IsReplica(ManagerIdentity manager) => manager.Start is null && SlotNames.IsShared(manager.Node);
 
     /// <summary>
-    /// Whether what one node says of another is believed. An application's certificate does not speak for others. And
-    /// only a program with Peers needs to hear of replicas that it does not call.
+    /// True if this manager accepts other nodes' announcements about a node. An application's certificate does not
+    /// vouch for other applications. Only a program with Peers needs announcements of replicas that it does not call.
     /// </summary>
     public bool TakesHearsayOf(ManagerIdentity node) =>
         Cluster is null && !HasCertificate
             && (!IsReplica(node) || _options.Network is null || _options.Peers.Count > 0);
 
-    /// <summary>Why a deputy, or a caller that has this address from a store, is rejected for now. Or null.</summary>
+    /// <summary>
+    /// Returns why a deputy, or a caller that got this node's address from a store, is rejected for now. Otherwise
+    /// returns null.
+    /// </summary>
     public Refusal? ObjectionTo(Link link, LinkHelloFacts peer) =>
         (link.Connection!.Peer?.Deputy is { } deputy ? Cluster!.Objection(peer.Identity, deputy) : null)
         ?? (peer.Introducer is not { } introducer || IsOfThisStore(introducer, peer.Identity) ? null : new Refusal(
@@ -91,7 +96,7 @@ internal sealed class ReplicaLinks : IDisposable
             $"{peer.Identity.Node} has the address of {_links.Self.Node} from another log store, which may be a copy: "
             + $"this one does not confirm {introducer.Identity} at {Printable.Of(introducer.Address)}."));
 
-    /// <summary>A transaction waits for a Server that no linked replica offers.</summary>
+    /// <summary>Starts discovery, because a transaction waits for a Server that no linked replica offers.</summary>
     public void Search(string server)
     {
         if (_discoveries.TryGetValue(server, out ServiceDiscovery? discovery) && MayDiscover(server))
@@ -100,10 +105,10 @@ internal sealed class ReplicaLinks : IDisposable
         }
     }
 
-    /// <summary>Null unless the program knows the address of that service.</summary>
+    /// <summary>Returns a service's discovery, or null if the program does not know the service's address.</summary>
     public ServiceDiscovery? DiscoveryOf(string server) => _discoveries.GetValueOrDefault(server);
 
-    /// <summary>A link has come up.</summary>
+    /// <summary>Sends the roster on a link that has come up.</summary>
     public void Greet(Link link)
     {
         lock (_lock)
@@ -115,7 +120,7 @@ internal sealed class ReplicaLinks : IDisposable
         }
     }
 
-    /// <summary>Tells all peers that the load balancer routes to this replica.</summary>
+    /// <summary>Notifies all peers that the load balancer routes to this replica.</summary>
     public void RenewLease()
     {
         lock (_lock)
@@ -127,7 +132,7 @@ internal sealed class ReplicaLinks : IDisposable
         }
     }
 
-    /// <summary>Takes the parts of an announcement that concern replicas.</summary>
+    /// <summary>Handles the parts of an announcement that concern replicas.</summary>
     public void Take(Link link, Announce announce)
     {
         if (announce.Wanted is { } node)
@@ -155,7 +160,7 @@ internal sealed class ReplicaLinks : IDisposable
         }
     }
 
-    /// <summary>A roster, a link or an introduction has changed.</summary>
+    /// <summary>Recomputes the routes after a roster, a link or an introduction has changed.</summary>
     public void Update()
     {
         lock (_lock)
@@ -182,7 +187,7 @@ internal sealed class ReplicaLinks : IDisposable
         _location.Lanes!.Kick();
     }
 
-    /// <summary>Every so often.</summary>
+    /// <summary>Does the periodic work: publishes the roster, links to slots, and starts discovery.</summary>
     public void Tick()
     {
         Own?.Sync();
@@ -238,8 +243,9 @@ internal sealed class ReplicaLinks : IDisposable
         IsReplica(slot.Identity) && SlotNames.AreOfOneApplication(teller.Peer!.Node, slot.Identity.Node);
 
     /// <summary>
-    /// An authority may have issued certificates to any application, so the service's address says which one counts.
-    /// Managers with directory logs cannot forward requests, so only the one at that address counts.
+    /// True if a peer may offer a service. An authority may have issued certificates to any application, so the
+    /// service's address determines which application counts. Managers with directory logs cannot forward requests, so
+    /// only the manager at that address counts.
     /// </summary>
     private bool MayOffer(ManagerIdentity peer, string service)
     {
@@ -252,8 +258,9 @@ internal sealed class ReplicaLinks : IDisposable
     }
 
     /// <summary>
-    /// A service of an earlier release picks among all replicas, and does not ask the root. While one may call here,
-    /// each replica keeps its lease, so that the other paths of a transaction pick the same replica.
+    /// True for a link to a service of an earlier release that may call this one. Such a service picks among all
+    /// replicas, and does not consult the root. Meanwhile each replica keeps its lease, so that the other paths of a
+    /// transaction pick the same replica.
     /// </summary>
     private bool IsEarlierIntermediate(Link link) =>
         link is { Phase: LinkPhase.Up, Roster: { RoutedMs: null, Services: [_, ..] offered } }
@@ -272,8 +279,9 @@ internal sealed class ReplicaLinks : IDisposable
     }
 
     /// <summary>
-    /// An idle search would wake a service that is scaled to zero. But a slot of it may be in doubt, and know only old
-    /// addresses of this application. One that has had a link with this manager calls by itself.
+    /// True if recovery may need a search for the service. A needless search would wake a service that is scaled to
+    /// zero. But one of its slots may be in doubt, and know only old addresses of this application. A slot that has had
+    /// a link with this manager connects by itself.
     /// </summary>
     private bool MayNeedRecovery(string service, NodeName[] wanted)
     {
@@ -284,7 +292,10 @@ internal sealed class ReplicaLinks : IDisposable
                 && _links.Book.Known.Any(one => IsOfService(one.Identity.Node) && !_links.HasMet(one.Identity.Node)));
     }
 
-    /// <summary>A member of a cluster names itself. Any other caller names the replica whose roster it has.</summary>
+    /// <summary>
+    /// True if this store confirms the caller's introducer. A member of a cluster names itself as its introducer. Any
+    /// other caller names the replica whose roster it has.
+    /// </summary>
     private bool IsOfThisStore(Announcement introducer, ManagerIdentity caller) =>
         introducer.Identity != caller
             ? Cluster?.Knows(introducer) ?? Own?.Addresses.Knows(introducer) ?? false
@@ -293,7 +304,9 @@ internal sealed class ReplicaLinks : IDisposable
                     && (met.Identity, met.Address) == (caller, introducer.Address))
                 || Cluster.Knows(introducer);
 
-    /// <summary>Under the lock. True when the roster has changed, and was sent on all links.</summary>
+    /// <summary>
+    /// Sends the roster on all links if it has changed, and returns true in that case. The caller holds the lock.
+    /// </summary>
     private bool TellChanges()
     {
         Roster? roster = Own?.Current;

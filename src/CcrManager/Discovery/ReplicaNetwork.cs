@@ -9,8 +9,8 @@ using Ccr.Transport;
 namespace Ccr.CcrManager.Replicas;
 
 /// <summary>
-/// How a process reaches other applications and is reached (ADR 0022). All its managers share it: its own, the next one
-/// after a fence, and those of adopted slots.
+/// How a process reaches other applications and is reached (ADR 0022). All managers of the process share this object:
+/// its own manager, the next one after a fence, and those of adopted slots.
 /// </summary>
 internal sealed class ReplicaNetwork(TimeProvider time) : IServiceNetwork
 {
@@ -29,7 +29,7 @@ internal sealed class ReplicaNetwork(TimeProvider time) : IServiceNetwork
     /// <inheritdoc/>
     public ApplicationCertificate? Certificate { get; init; }
 
-    /// <summary>Null: the system chooses the ports.</summary>
+    /// <summary>The configured ports, or null if the system chooses them.</summary>
     public PortRange? Ports { get; init; }
 
     public TimeProvider Time => time;
@@ -61,7 +61,10 @@ internal sealed class ReplicaNetwork(TimeProvider time) : IServiceNetwork
     /// <inheritdoc/>
     public IPAddress ListenAddress => field ??= AddressIn(ListenOf(Options));
 
-    /// <summary>As the program gives them. They are known before a slot is, which may need a database.</summary>
+    /// <summary>
+    /// The manager's options as the program gives them. They are known before the slot, whose claim may need a
+    /// database.
+    /// </summary>
     public CcrManagerOptions Options { get; init; } = new();
 
     /// <summary>Why the other replicas cannot forward requests to this one, or null.</summary>
@@ -70,14 +73,14 @@ internal sealed class ReplicaNetwork(TimeProvider time) : IServiceNetwork
             ? $"It listens on {ListenAddress}, but announces {announced}. Make Ccr:Listen and Ccr:Host agree."
             : null);
 
-    /// <summary>That of the process's own manager.</summary>
+    /// <summary>The roster of the process's own manager.</summary>
     public OwnRoster? Own
     {
         get => _own;
         set => _own = value;
     }
 
-    /// <summary>Those of the process's own manager.</summary>
+    /// <summary>The links of the process's own manager.</summary>
     public ReplicaLinks? Links { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>The rest of this replica's lease (<see cref="RoutedReplicas"/>).</summary>
@@ -95,7 +98,7 @@ internal sealed class ReplicaNetwork(TimeProvider time) : IServiceNetwork
     public TimeSpan SinceOffered =>
         Volatile.Read(ref _offeredAt) is not long.MinValue and var at ? time.GetElapsedTime(at) : TimeSpan.MaxValue;
 
-    /// <summary>A linked peer has a roster that offers this replica's service.</summary>
+    /// <summary>Records that a linked peer has a roster that offers this replica's service.</summary>
     public void NoteOffer() => Volatile.Write(ref _offeredAt, time.GetTimestamp());
 
     /// <summary>Completes the options of a manager that is about to start.</summary>
@@ -113,7 +116,7 @@ internal sealed class ReplicaNetwork(TimeProvider time) : IServiceNetwork
     }
 
     /// <summary>Replaces the port 0 of a manager's address by one of <see cref="Ports"/>.</summary>
-    /// <exception cref="IOException">None is free.</exception>
+    /// <exception cref="IOException">No port is free.</exception>
     public string WithPort(string listen, bool isAdopted) =>
         Ports is not null && IPEndPoint.TryParse(listen, out IPEndPoint? any) && any.Port == 0
             ? $"{new IPEndPoint(any.Address, Ports.Take(any.Address, isAdopted ? null : PortRange.OfManager))}"
@@ -180,17 +183,25 @@ internal sealed class ReplicaNetwork(TimeProvider time) : IServiceNetwork
     private static IPAddress AddressIn(string listen) =>
         IPEndPoint.TryParse(listen, out IPEndPoint? found) ? found.Address : IPAddress.Loopback;
 
-    /// <summary>With a certificate a manager listens on all interfaces, unless its options say otherwise.</summary>
+    /// <summary>
+    /// With a certificate a manager listens on all interfaces, unless its options set another address.
+    /// </summary>
     private string ListenOf(CcrManagerOptions options) =>
         Certificate is null || options.Listen != new CcrManagerOptions().Listen ? options.Listen
         : (options.Host ?? $"{AddressOfMachine()}").Contains(':', StringComparison.Ordinal) ? "[::]:0"
         : "0.0.0.0:0";
 
-    /// <summary>Another address than the listener's may be translated to it, unless that is a loopback one.</summary>
+    /// <summary>
+    /// True if the announced address may reach the listener. A different address may be translated to the listener's,
+    /// unless the listener is on loopback.
+    /// </summary>
     private bool IsListeningAt(IPAddress announced) =>
         IPAddress.IsLoopback(announced) || !IPAddress.IsLoopback(ListenAddress);
 
-    /// <summary>In a container that is its only address. IPv4 and interfaces with a gateway come first.</summary>
+    /// <summary>
+    /// Returns an address of this machine, which in a container is the only one. IPv4 and interfaces with a gateway
+    /// come first.
+    /// </summary>
     private static IPAddress AddressOfMachine() =>
         (from one in NetworkInterface.GetAllNetworkInterfaces()
          where one.OperationalStatus is OperationalStatus.Up or OperationalStatus.Unknown

@@ -27,7 +27,7 @@ internal sealed class RoutedReplicas(ServiceDiscovery? discovery, TimeProvider t
     private bool _isProbing;
     private long _guessFromMs = long.MinValue, _guessUntilMs = long.MinValue, _changesAtMs = Forever;
 
-    /// <summary>True when the result of <see cref="Select"/> has changed with the time.</summary>
+    /// <summary>True if the result of <see cref="Select"/> has changed because time has passed.</summary>
     public bool IsOutdated => time.NowMs() >= Volatile.Read(ref _changesAtMs);
 
     /// <summary>Returns the replicas that get new transactions. With none, a transaction has to wait.</summary>
@@ -57,7 +57,7 @@ internal sealed class RoutedReplicas(ServiceDiscovery? discovery, TimeProvider t
         }
     }
 
-    /// <summary>A transaction waits, and no replica has a lease.</summary>
+    /// <summary>Sends discovery requests, because a transaction waits and no replica has a lease.</summary>
     public void Probe()
     {
         lock (_lock)

@@ -7,8 +7,8 @@ using Ccr.Transport;
 namespace Ccr.CcrManager.Replicas;
 
 /// <summary>
-/// Finds a first replica of one service: it asks at the service's address, and opens a link to the replica that
-/// responds. The others are in that replica's roster.
+/// Finds a first replica of one service. It sends a request to the service's address, and opens a link to the replica
+/// that responds. The other replicas are in that replica's roster.
 /// </summary>
 internal sealed class ServiceDiscovery(
     string service, ReplicaNetwork network, LinkDialer dialer, Action introduced, CancellationToken stopping)
@@ -56,7 +56,9 @@ internal sealed class ServiceDiscovery(
     }
 
     /// <summary>Starts a search.</summary>
-    /// <param name="isUrgent">A transaction waits for it. Otherwise failed searches are repeated with backoff.</param>
+    /// <param name="isUrgent">
+    /// True if a transaction waits for the search. Otherwise failed searches are repeated with backoff.
+    /// </param>
     public void Start(bool isUrgent)
     {
         lock (_lock)

@@ -19,7 +19,7 @@ internal sealed class ServiceRoutes(Func<string, ServiceDiscovery?> discoveryOf,
     /// <summary>True when a lease has expired since the last <see cref="Select"/>.</summary>
     public bool IsOutdated => _services.Any(service => service.Value.Routed.IsOutdated);
 
-    /// <summary>The link has a new roster.</summary>
+    /// <summary>Records the lease in a link's new roster.</summary>
     public void Take(Link link)
     {
         if (link.Roster!.RoutedMs is > 0 and int routedMs)

@@ -10,9 +10,9 @@ namespace Ccr.CcrManager.Replicas;
 /// <summary>Where the owner of a slot listens. It is a value of the slot's state.</summary>
 /// <param name="Log">The slot's log.</param>
 /// <param name="Epoch">The owner's epoch. The value outlives that owner, until the next one replaces it.</param>
-/// <param name="Link">Its manager, "HOST:PORT".</param>
-/// <param name="Forward">Its port for forwarded requests, "HOST:PORT"; or empty.</param>
-/// <param name="Key">What those requests have to carry; or empty.</param>
+/// <param name="Link">The address of the owner's manager, "HOST:PORT".</param>
+/// <param name="Forward">The owner's address for forwarded requests, "HOST:PORT", or empty.</param>
+/// <param name="Key">The key that forwarded requests have to carry, or empty.</param>
 internal sealed record SlotAddress(string Log, uint Epoch, string Link, string Forward, string Key)
 {
     public const string Name = "address";
@@ -35,7 +35,10 @@ internal sealed record SlotAddress(string Log, uint Epoch, string Link, string F
 [SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle has nothing to release.")]
 internal sealed class SlotAddresses(ILogHome store, TimeProvider time)
 {
-    /// <summary>Anybody can send a request that names an unknown node, and the log shares the connection.</summary>
+    /// <summary>
+    /// Limits the reads for unknown nodes. Anybody can send a request that names one, and the log uses the same
+    /// connection to the store.
+    /// </summary>
     private static readonly TimeSpan PauseAfterMiss = TimeSpan.FromMilliseconds(50);
 
     private readonly ConcurrentDictionary<NodeName, SlotAddress> _known = [];
@@ -53,7 +56,7 @@ internal sealed class SlotAddresses(ILogHome store, TimeProvider time)
     public IEnumerable<NodeName> Unknown =>
         store.Owners.Where(owner => _known.GetValueOrDefault(owner.Node)?.IsOf(owner) != true).Select(one => one.Node);
 
-    /// <summary>Blocks. A store that does not answer changes nothing.</summary>
+    /// <summary>Reads a slot's address, and blocks meanwhile. Nothing changes if the store does not respond.</summary>
     public void Read(NodeName node)
     {
         try
@@ -65,7 +68,7 @@ internal sealed class SlotAddresses(ILogHome store, TimeProvider time)
         }
         catch (IOException)
         {
-            // The heartbeat reports that.
+            // The heartbeat reports the store's failure.
         }
     }
 
@@ -82,7 +85,10 @@ internal sealed class SlotAddresses(ILogHome store, TimeProvider time)
         return IsKnown();
     }
 
-    /// <summary>Null when that start of the node is over, or accepts no forwarded requests.</summary>
+    /// <summary>
+    /// Returns a node's address for forwarded requests. Null if that start of the node has ended, or accepts no
+    /// forwarded requests.
+    /// </summary>
     public async ValueTask<SlotAddress?> FindForwardingAsync(NodeName node, uint epoch, CancellationToken cancellation)
     {
         if (Find() is { } known)

@@ -7,8 +7,8 @@ using Ccr.Protocol.Names;
 namespace Ccr.CcrManager;
 
 /// <summary>
-/// The core of a lane before the manager may speak: it keeps what comes in, in order, and steps the core with all of it
-/// at the first input afterwards.
+/// Holds back a lane's inputs until the manager may send messages. At the first input after that, it steps the core
+/// with all of them, in order.
 /// </summary>
 internal sealed class DeferredCore(ILaneCore core, Task maySpeak) : ILaneCore
 {

@@ -3,8 +3,8 @@ using Microsoft.Extensions.Hosting;
 namespace Ccr.CcrManager;
 
 /// <summary>
-/// What becomes of the process whose manager cannot go on: the host is asked to stop, and only a process that was told
-/// so ends at once (SEM-17).
+/// Ends the process of a manager that cannot continue (SEM-17). Normally it stops the host. The process exits at once
+/// only if ExitOnFailure is set.
 /// </summary>
 internal static class FailureExit
 {
@@ -16,7 +16,7 @@ internal static class FailureExit
             return;
         }
 
-        // Said by hand: the log for people may be written by a thread that will not run again.
+        // Write to stderr, because the logger may not flush before the exit.
         Console.Error.WriteLine(reason);
         Console.Error.Flush();
         ProcessEnd.Now(exitCode);

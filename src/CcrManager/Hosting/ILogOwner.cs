@@ -13,6 +13,6 @@ internal interface ILogOwner
 
     /// <summary>Stops the manager. It does not start on this log again.</summary>
     /// <param name="why">The evidence.</param>
-    /// <param name="source">Who has seen it.</param>
+    /// <param name="source">The component or database that has shown the evidence.</param>
     void StopAsCopy(string why, string source);
 }

@@ -7,7 +7,8 @@ using Ccr.Transport;
 namespace Ccr.CcrManager;
 
 /// <summary>
-/// Lanes and the rest of the manager know one another; the lanes are made first, with a place for the log.
+/// Forwards to a log that is set later. The lanes and the rest of the manager refer to each other, and the lanes are
+/// created first.
 /// </summary>
 internal sealed class LaneLogProxy : ILaneLog
 {
@@ -17,7 +18,7 @@ internal sealed class LaneLogProxy : ILaneLog
         Log!.Hand(lane, records, writes);
 }
 
-/// <summary>The same for what the lanes reach.</summary>
+/// <summary>Forwards to a router that is set after the lanes were created.</summary>
 internal sealed class LaneRouterProxy : ILaneRouter
 {
     public ILaneRouter? World { get; set; }

@@ -8,7 +8,7 @@ using Ccr.Transport;
 
 namespace Ccr.CcrManager;
 
-/// <summary>What the lanes reach: sessions, links, the Location Server.</summary>
+/// <summary>Routes the lanes' output to sessions, links and the Location Server.</summary>
 internal sealed class LaneRouter(
     SessionTable sessions, LinkTable links, LinkDialer dialer, LocationHandler location) : ILaneRouter
 {

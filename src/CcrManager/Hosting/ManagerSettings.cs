@@ -44,7 +44,9 @@ internal static class ManagerSettings
         services.AddSingleton<IOptionsChangeTokenSource<T>>(
             provider => new ConfigurationChangeTokenSource<T>(provider.GetRequiredService<IConfiguration>()));
 
-    /// <summary>The section "Ccr" for an embedded manager. What was read before gets no second warning.</summary>
+    /// <summary>
+    /// The section "Ccr" for an embedded manager. A configuration that was already read causes no second warning.
+    /// </summary>
     public static IConfiguration? OfSlots(IConfiguration? configuration, ILogger logger) =>
         configuration is null or AlreadyRead ? configuration : ReadAll(
             configuration,

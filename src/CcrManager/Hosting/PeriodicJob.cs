@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 namespace Ccr.CcrManager;
 
 /// <summary>Repeats background work until it is stopped. An error is logged once, and never ends the job.</summary>
-/// <param name="name">Says in the log what has failed: "the deletion of old decisions".</param>
+/// <param name="name">The job's name in the log message of a failure, such as "the deletion of old decisions".</param>
 /// <param name="interval">The first value of <see cref="Interval"/>.</param>
 /// <param name="time">The clock.</param>
 /// <param name="logger">Gets the errors that the work does not handle.</param>

@@ -5,7 +5,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Ccr.CcrManager;
 
-/// <summary>The last log line of a manager. A stop does not wait for actions in doubt, so it names them.</summary>
+/// <summary>
+/// The last log line of a manager. A stop does not wait for actions in doubt, so the line names them.
+/// </summary>
 internal static class StopReport
 {
     private const int NamedMax = 10;

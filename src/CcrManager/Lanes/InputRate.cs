@@ -1,8 +1,8 @@
 namespace Ccr.CcrManager.Lanes;
 
 /// <summary>
-/// How fast inputs come to a lane. At a fast pace it saves more to let some come together than it costs to wait for
-/// them (docs/adr/0004).
+/// The rate at which inputs reach a lane. At a high rate, batching them saves more time than the wait for a batch costs
+/// (docs/adr/0004).
 /// </summary>
 internal sealed class InputRate
 {
@@ -12,12 +12,12 @@ internal sealed class InputRate
     private DateTimeOffset _since;
 
     /// <summary>
-    /// True when the last <see cref="ManagerLimits.FastPaceInputs"/> came within
+    /// True if the last <see cref="ManagerLimits.FastPaceInputs"/> inputs came within
     /// <see cref="ManagerLimits.FastPaceMs"/>.
     /// </summary>
     public bool IsFast { get; private set; }
 
-    /// <summary>Called at the end of a turn.</summary>
+    /// <summary>Called at the end of each iteration of the lane's loop.</summary>
     /// <param name="inputs">How many inputs the lane has taken so far.</param>
     /// <param name="now">The time.</param>
     public void Took(long inputs, DateTimeOffset now)

@@ -13,7 +13,7 @@ internal sealed record TreeNode(
     SessionId? Client, (NodeName Node, BranchId Branch)? Superior, List<(SessionId Session, BranchId Branch)> Servers,
     List<(NodeName Node, BranchId Branch)> Subordinates)
 {
-    /// <summary>Reads the lane, on its thread.</summary>
+    /// <summary>Reads a transaction's nodes from a lane. Call it on the lane's thread.</summary>
     public static TreeNode[] AllOf(Lane lane, AtomicActionId action) => [.. lane.Actions.Of(action).Select(Of)];
 
     private static TreeNode Of(Coordinator action)

@@ -9,8 +9,8 @@ using Ccr.Protocol.Names;
 namespace Ccr.CcrManager.Links;
 
 /// <summary>
-/// Tells Clients and peers when a transaction has ended at its root, which the commit protocol tells no subordinate
-/// (ADR 0034). Nothing is stored: a question expires, and whoever still waits asks again.
+/// Notifies Clients and peers when a transaction has ended at its root. The commit protocol does not report that to
+/// subordinates (ADR 0034). Nothing is stored: a query expires, and whoever still waits repeats it.
 /// </summary>
 internal sealed class CompletionWatch(LaneSet lanes, CompletionRoutes routes, TimeProvider time)
 {
@@ -18,7 +18,7 @@ internal sealed class CompletionWatch(LaneSet lanes, CompletionRoutes routes, Ti
 
     private static readonly TimeSpan Lasts = TimeSpan.FromSeconds(10);
 
-    /// <summary>A question that comes again so soon has come by another way, and is not passed on.</summary>
+    /// <summary>A query that is repeated within this time has come by another route, and is not forwarded.</summary>
     private static readonly TimeSpan RepeatPause = TimeSpan.FromMilliseconds(400);
 
     private readonly ConcurrentDictionary<AtomicActionId, Question> _questions = [];
@@ -36,7 +36,9 @@ internal sealed class CompletionWatch(LaneSet lanes, CompletionRoutes routes, Ti
         Array.ForEach(items, one => Remove(one.Action));
     }
 
-    /// <summary>The receiver flushes the link, and wakes the lanes.</summary>
+    /// <summary>
+    /// Handles a peer's queries and results. The link's receiver flushes the link afterwards, and wakes the lanes.
+    /// </summary>
     public void Take(Link from, CompletionNews news)
     {
         Ask(news.Awaited, from, news.Hops + 1);
@@ -87,7 +89,7 @@ internal sealed class CompletionWatch(LaneSet lanes, CompletionRoutes routes, Ti
         return asked;
     }
 
-    /// <summary>Null if there are too many.</summary>
+    /// <summary>Adds or renews a query. Returns null if there are too many queries.</summary>
     private Question? Add(AtomicActionId action, Link? from)
     {
         lock (_lock)
@@ -119,7 +121,9 @@ internal sealed class CompletionWatch(LaneSet lanes, CompletionRoutes routes, Ti
         }
     }
 
-    /// <summary>Answers a question, or passes it on unless hops is null. It runs on the transaction's lane.</summary>
+    /// <summary>
+    /// Responds to a query, or forwards it unless <paramref name="hops"/> is null. It runs on the transaction's lane.
+    /// </summary>
     private void Examine(Question question, ActionProgress progress, int? hops)
     {
         AtomicActionId action = question.Action;
@@ -156,7 +160,9 @@ internal sealed class CompletionWatch(LaneSet lanes, CompletionRoutes routes, Ti
         }
     }
 
-    /// <summary>Peers are told first, because a program may exit as soon as its commit has returned.</summary>
+    /// <summary>
+    /// Completes a query. Peers are notified first, because a program may exit as soon as its commit has returned.
+    /// </summary>
     private void Complete(Question question, CompletionKind kind)
     {
         Link[] peers;
@@ -170,7 +176,7 @@ internal sealed class CompletionWatch(LaneSet lanes, CompletionRoutes routes, Ti
         question.Answer.TrySetResult();
         if (!question.IsOwn)
         {
-            Remove(question.Action); // a Client's is kept, in case it came too late for the Client's wait
+            Remove(question.Action); // a Client's query is kept, in case its wait has already ended
         }
     }
 
@@ -178,18 +184,20 @@ internal sealed class CompletionWatch(LaneSet lanes, CompletionRoutes routes, Ti
     {
         public AtomicActionId Action => action;
 
-        /// <summary>Its continuation only sends the answer, so it runs on the thread that completes it.</summary>
+        /// <summary>
+        /// Completes with the result. The continuation only sends the response, so it runs on the completing thread.
+        /// </summary>
         public TaskCompletionSource Answer { get; } = new();
 
         public Completion? Completion { get; set; }
 
-        /// <summary>The peers that wait for the answer.</summary>
+        /// <summary>The peers that wait for the result.</summary>
         public Link[] Peers { get; set; } = [];
 
-        /// <summary>A Client of this manager has asked it.</summary>
+        /// <summary>True if a Client of this manager has sent the query.</summary>
         public bool IsOwn { get; set; }
 
-        /// <summary>No answer can come, so the end of this node's branch has to do.</summary>
+        /// <summary>True if the root's result cannot arrive, so the end of this node's branch has to suffice.</summary>
         public bool IsUnreported { get; set; }
 
         public NodeName? Superior { get; set; }

@@ -6,16 +6,21 @@ namespace Ccr.CcrManager.Links;
 /// <content>Links to the slots of shared stores, whose addresses change with each owner (ADR 0022).</content>
 internal sealed partial class LinkDialer
 {
-    /// <summary>A replica that has gone rarely comes back at its address, and says so itself if it does.</summary>
+    /// <summary>
+    /// The failures after which a replica is no longer dialed. A replica that has gone rarely comes back at its
+    /// address, and announces itself if it does.
+    /// </summary>
     private const int ReplicaFailuresMax = 3;
 
-    /// <summary>Configured peers such as depot-1, and the replica such as depot-r2 that answered there.</summary>
+    /// <summary>Configured peers such as depot-1, and the replica such as depot-r2 that responded there.</summary>
     private readonly Dictionary<NodeName, NodeName> _answeredBy = [];
 
-    /// <summary>True: this manager's slot can be given an owner on request, so its peers can always find it.</summary>
+    /// <summary>
+    /// True if this manager's slot can be given an owner on request, so its peers can always find it.
+    /// </summary>
     public bool IsOfSharedStore { get; init; }
 
-    /// <summary>True when a replica has answered at the address of this configured peer.</summary>
+    /// <summary>True when a replica has responded at the address of this configured peer.</summary>
     public bool IsAnsweredByReplica(NodeName configured)
     {
         lock (_lock)
@@ -33,7 +38,9 @@ internal sealed partial class LinkDialer
         }
     }
 
-    /// <summary>Another replica has answered for a slot. It is wanted again if a lane still asks for it.</summary>
+    /// <summary>
+    /// Records that another replica has responded for a slot. The slot is wanted again if a lane still needs it.
+    /// </summary>
     public void Answered(ManagerIdentity finished)
     {
         lock (_lock)
@@ -45,10 +52,12 @@ internal sealed partial class LinkDialer
         }
     }
 
-    /// <summary>A roster says where a slot's owner is: a link is opened, unless one is up.</summary>
+    /// <summary>Opens a link to a slot's owner at the address from a roster, unless a link is up.</summary>
     /// <param name="node">The slot.</param>
-    /// <param name="address">Its owner's.</param>
-    /// <param name="introducer">The sender of the roster; null where the owner itself has answered there.</param>
+    /// <param name="address">The address of the slot's owner.</param>
+    /// <param name="introducer">
+    /// The sender of the roster, or null if the owner itself has responded at that address.
+    /// </param>
     public void Suggest(NodeName node, string address, Announcement? introducer)
     {
         lock (_lock)
@@ -85,7 +94,8 @@ internal sealed partial class LinkDialer
     }
 
     /// <summary>
-    /// Whose store an address is from, or null. In a cluster, what is saved of a member may be copied with the slot.
+    /// Returns the node whose store has supplied an address, or null. In a cluster, a member's saved address does not
+    /// count as known, because it may have been copied with the slot.
     /// </summary>
     private Announcement? IntroducerOf(Target target, string address)
     {
@@ -104,7 +114,10 @@ internal sealed partial class LinkDialer
         : !IsOfSharedStore || !SlotNames.IsShared(target.Node) || _configured.ContainsKey(target.Node)
             || target.Failures < ReplicaFailuresMax || IsWanted(target);
 
-    /// <summary>Released programs name "depot-1" in Peers, and any replica of depot may listen there now.</summary>
+    /// <summary>
+    /// Links to the replica that has responded at a configured peer's address. Released programs name "depot-1" in
+    /// Peers, and any replica of depot may listen there now.
+    /// </summary>
     private void FollowAnswer(Link link, string address)
     {
         if (link.AnsweredBy is { } replica && _configured.GetValueOrDefault(link.Expected) == address)
@@ -120,7 +133,7 @@ internal sealed partial class LinkDialer
         }
     }
 
-    /// <summary>It is normal that replicas go away.</summary>
+    /// <summary>False for a replica that no lane waits for, because it is normal that replicas go away.</summary>
     private bool IsWorthWarning(Target target) =>
         target.Askers.Count > 0 || !(SlotNames.IsShared(target.Node) || _answeredBy.ContainsKey(target.Node));
 }

@@ -8,9 +8,9 @@ using Microsoft.Extensions.Logging;
 namespace Ccr.CcrManager.Links;
 
 /// <summary>
-/// The first frames of a link: hello and welcome, or a refusal in words. Nobody speaks for a node before its
-/// identity was compared with the highest ever seen (SEM-6), and before the node itself has said that its log goes on
-/// from there.
+/// The first frames of a link: hello and welcome, or a rejection with a reason. A peer is accepted as a node only after
+/// two checks. Its identity is compared with the highest ever seen (SEM-6). Then the peer confirms that its log
+/// continues from there.
 /// </summary>
 internal sealed class LinkHandshake(
     LinkTable table, OwnLog log, StartupPeers first, Action<NodeName> isAlive, int lanes, TimeProvider time,
@@ -19,7 +19,7 @@ internal sealed class LinkHandshake(
     private readonly RareWords _refused = new(line => ManagerLog.LinkRejected(logger, line), time);
     private readonly RareWords _refusedUs = new(line => ManagerLog.LinkRejectedByPeer(logger, line), time);
 
-    /// <summary>We opened the link: say who we are.</summary>
+    /// <summary>Sends the hello on a link that this node has opened.</summary>
     public void Open(Link link)
     {
         Announcement self = table.SelfAnnouncement;
@@ -36,7 +36,7 @@ internal sealed class LinkHandshake(
         link.Connection.Flush();
     }
 
-    /// <summary>A frame of a link whose hellos are not exchanged yet.</summary>
+    /// <summary>Handles a frame of a link whose handshake is not complete.</summary>
     public void Take(Link link, LinkMessage message)
     {
         switch (message)
@@ -66,7 +66,7 @@ internal sealed class LinkHandshake(
         }
     }
 
-    /// <summary>The other side has refused, at once or after our welcome.</summary>
+    /// <summary>Handles the peer's rejection, which comes at once or after this node's welcome.</summary>
     public void IsRefused(Link link, Refusal why)
     {
         _refusedUs.Say($"Refused by the other side: {link}. {why.Text}");
@@ -74,7 +74,7 @@ internal sealed class LinkHandshake(
         link.Connection!.Close(why.Text);
     }
 
-    /// <summary>Refuses a link in words, and ends it.</summary>
+    /// <summary>Rejects a link with a reason, and closes it.</summary>
     public void Refuse(Link link, Refusal why)
     {
         _refused.Say($"Refused: {link}. {why.Text}");
@@ -91,7 +91,7 @@ internal sealed class LinkHandshake(
             return;
         }
 
-        // A version that knows no starts cannot answer: it is judged by its epoch alone.
+        // A release whose identity has no start cannot confirm its log, so only its epoch is checked.
         ManagerIdentity? known = table.Book.Find(peer.Identity.Node)?.Identity;
         if (known?.Log == peer.Identity.Log && peer.Identity.Start is not null && !IsSameStart(known, peer.Identity))
         {
@@ -107,7 +107,7 @@ internal sealed class LinkHandshake(
         }
     }
 
-    /// <summary>The peer's log goes on from what was seen of it, as it says itself.</summary>
+    /// <summary>Accepts a peer that has confirmed that its log continues from the last position seen.</summary>
     private void Accept(Link link, LinkHelloFacts peer)
     {
         if (Judge(link, peer) is { } news)
@@ -169,11 +169,14 @@ internal sealed class LinkHandshake(
         isAlive(peer.Identity.Node);
     }
 
-    /// <summary>True when a node has been seen in this very start, and no further on.</summary>
+    /// <summary>True if a node was seen in this same start, and at no later log position than it has now.</summary>
     internal static bool IsSameStart(ManagerIdentity known, ManagerIdentity now) =>
         known == now && known.Start?.Mark == now.Start?.Mark && known.Start?.Position <= now.Start?.Position;
 
-    /// <summary>True when the peer is who it says, and has seen no more of this node's log than is there.</summary>
+    /// <summary>
+    /// True if the peer's identity is verified, and the peer has seen no more of this node's log than exists. Otherwise
+    /// the link is rejected.
+    /// </summary>
     private bool IsHeard(Link link, LinkHelloFacts peer)
     {
         if (WhyNotHeard(link, peer) is { } refusal)
@@ -210,7 +213,7 @@ internal sealed class LinkHandshake(
             : table.Replicas?.ObjectionTo(link, peer) ?? log.Judge(peer.Known, peer.Identity.Node.Value);
     }
 
-    /// <summary>What is new of the peer; null when it was refused.</summary>
+    /// <summary>Records the peer, and returns what is new about it. Returns null if the peer was rejected.</summary>
     private PeerNews? Judge(Link link, LinkHelloFacts peer)
     {
         PeerVerdict verdict = table.ReplacedLogs?.Objection(peer.Identity) is { } objection

@@ -34,7 +34,7 @@ internal sealed class PeerStore(PeerTable table, PeerFile file, ILogger logger)
         }
     }
 
-    /// <summary>Judges an announcement, and takes it in where it is news.</summary>
+    /// <summary>Checks an announcement, and saves it if it has new information.</summary>
     public PeerVerdict Note(Announcement seen, bool firstHand)
     {
         lock (_lock)
@@ -63,7 +63,9 @@ internal sealed class PeerStore(PeerTable table, PeerFile file, ILogger logger)
         }
     }
 
-    /// <summary>A peer's log is forced up to this record; kept by the next <see cref="SaveReached"/>.</summary>
+    /// <summary>
+    /// Records that a peer's log is flushed up to this position. The next <see cref="SaveReached"/> saves it.
+    /// </summary>
     public void HasReached(ManagerIdentity peer, long position)
     {
         lock (_lock)
@@ -72,7 +74,7 @@ internal sealed class PeerStore(PeerTable table, PeerFile file, ILogger logger)
         }
     }
 
-    /// <summary>Saves how far the peers' logs have got, where that is news.</summary>
+    /// <summary>Saves the peers' log positions, if they have changed.</summary>
     public void SaveReached()
     {
         lock (_lock)
@@ -103,8 +105,10 @@ internal sealed class PeerStore(PeerTable table, PeerFile file, ILogger logger)
         }
     }
 
-    /// <summary>The operator accepts that a node goes on with another log; false when the node is not known.</summary>
-    /// <exception cref="IOException">It could not be saved, and may not last.</exception>
+    /// <summary>
+    /// Lets a node continue with another log, on an operator's command. Returns false if the node is unknown.
+    /// </summary>
+    /// <exception cref="IOException">The change could not be saved, and may be lost at a restart.</exception>
     public bool Reset(NodeName node)
     {
         lock (_lock)
@@ -121,7 +125,7 @@ internal sealed class PeerStore(PeerTable table, PeerFile file, ILogger logger)
     }
 
     /// <inheritdoc cref="PeerTable.Retire"/>
-    /// <exception cref="IOException">It could not be saved, and may not last.</exception>
+    /// <exception cref="IOException">The change could not be saved, and may be lost at a restart.</exception>
     public void Retire(NodeName node)
     {
         lock (_lock)

@@ -4,8 +4,8 @@ using Ccr.Protocol.Names;
 namespace Ccr.CcrManager.Links;
 
 /// <summary>
-/// At a start every node that may know this one is heard first, where it can be reached: it may have seen more of
-/// the log than this copy of it holds. Until then the lanes answer nobody (SEM-6).
+/// The peers that a starting manager waits for. Each reachable node that may know this node is contacted first, because
+/// it may have seen more of the log than this copy holds. Until then the lanes respond to nobody (SEM-6).
 /// </summary>
 internal sealed class StartupPeers
 {
@@ -21,10 +21,10 @@ internal sealed class StartupPeers
         }
     }
 
-    /// <summary>Ends when all have been heard, or could not be reached.</summary>
+    /// <summary>Completes when each peer has responded, or could not be reached.</summary>
     public Task Heard => _heard.Task;
 
-    /// <summary>Who has not been heard yet.</summary>
+    /// <summary>The peers that have not responded yet.</summary>
     public IReadOnlyList<NodeName> Awaited
     {
         get
@@ -45,7 +45,7 @@ internal sealed class StartupPeers
         new(saved.Where(one => one.Address.Length > 0).Select(one => one.Identity.Node)
             .Concat(configured.Where(node => self.Epoch > 1 && node != self.Node)));
 
-    /// <summary>A node has said what it knows, or cannot be asked.</summary>
+    /// <summary>Records that a node has reported what it knows, or cannot be reached.</summary>
     public void From(NodeName node)
     {
         lock (_awaited)

@@ -21,7 +21,7 @@ internal sealed class TcpLinkConnection(FramedConnection socket) : ILinkConnecti
         if (logPosition > Volatile.Read(ref _reportedPosition))
         {
             socket.Send(new Reached(logPosition));
-            Volatile.Write(ref _reportedPosition, logPosition); // afterwards, so that no other lane overtakes it
+            Volatile.Write(ref _reportedPosition, logPosition); // afterwards, so that no lane overtakes Reached
         }
 
         socket.Send(message);

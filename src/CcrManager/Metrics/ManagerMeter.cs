@@ -44,7 +44,7 @@ internal static class ManagerMeter
         }
         catch (Exception)
         {
-            // Nor may it look like the failure of a committed transaction.
+            // A listener's failure must not look like the failure of a committed transaction.
         }
     }
 }

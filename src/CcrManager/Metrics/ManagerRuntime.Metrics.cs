@@ -7,7 +7,9 @@ internal sealed partial class ManagerRuntime
 
     public long LogFlushes => _feed?.Forces ?? 0;
 
-    /// <summary>True if it has not failed and every lane responds in time. It asks no peer or database.</summary>
+    /// <summary>
+    /// True if the manager has not failed, and every lane responds in time. No peer or database is queried.
+    /// </summary>
     public async Task<bool> IsAliveAsync(TimeSpan timeout, CancellationToken cancellation)
     {
         // A lane that hangs gets no further pings, so that probes cannot fill its inbox.

@@ -7,8 +7,9 @@ using Microsoft.Extensions.Logging;
 namespace Ccr.CcrManager.Operator;
 
 /// <summary>
-/// A node that rejects new transactions, and lets open ones finish. A Client begins transactions with leased IDs and
-/// may commit them without the manager (SEM-9). So Clients are told of the drain, and asked what they have open.
+/// Makes a node reject new transactions, and lets open ones finish. A Client begins transactions with leased IDs, and
+/// may commit them without the manager (SEM-9). So Clients are notified of the drain, and queried for their open
+/// transactions.
 /// </summary>
 internal sealed class Drain(SessionTable sessions, Action changed, TimeProvider time, ILogger logger) : IHealthSource
 {

@@ -7,7 +7,7 @@ namespace Ccr.CcrManager.Operator;
 /// <summary>How much of a list one frame can take.</summary>
 internal static class FrameBudget
 {
-    /// <summary>So many of the items, from the first on, fit; one at least, where there is one.</summary>
+    /// <summary>Returns how many of the leading items fit. It is at least one, unless the list is empty.</summary>
     public static int Count<TItem>(IReadOnlyList<TItem> items, int bytesMax = ManagerLimits.ReplyOctetsMax)
         where TItem : IBerValue
     {

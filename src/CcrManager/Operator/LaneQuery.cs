@@ -2,7 +2,7 @@ using Ccr.CcrManager.Lanes;
 
 namespace Ccr.CcrManager.Operator;
 
-/// <summary>Asks every lane something on its own thread, and goes on when the last has answered.</summary>
+/// <summary>Runs a query on each lane's own thread, and continues when all lanes have returned their results.</summary>
 internal static class LaneQuery
 {
     public static Task<TAnswer[]> AskAsync<TAnswer>(LaneSet lanes, Func<LaneHost, ILaneCore, TAnswer> ask)

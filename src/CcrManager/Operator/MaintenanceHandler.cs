@@ -4,10 +4,10 @@ using Ccr.Protocol.Messages;
 
 namespace Ccr.CcrManager.Operator;
 
-/// <summary>Answers ccrctl check, drain and peer retire.</summary>
+/// <summary>Handles ccrctl check, drain and peer retire.</summary>
 internal sealed class MaintenanceHandler(HealthMonitor health, Drain drain, PeerRetirement retirement)
 {
-    /// <summary>False when the message is none of these.</summary>
+    /// <summary>Handles a message. Returns false if it is not one of those three requests.</summary>
     public bool Take(Session session, SessionMessage message)
     {
         switch (message)

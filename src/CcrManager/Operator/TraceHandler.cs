@@ -6,8 +6,8 @@ using Ccr.Protocol.Names;
 namespace Ccr.CcrManager.Operator;
 
 /// <summary>
-/// Gathers what all nodes recorded of an action: asks the owner and every node that some event names, until nobody
-/// new is named or the time is over. Answers the same question of other nodes.
+/// Collects what all nodes have recorded of an action. It queries the action's owner and every node that an event
+/// names, until no new node is named or the timeout expires. It also responds to the same query from other nodes.
 /// </summary>
 internal sealed class TraceHandler(
     NodeName self, TraceStore store, Action<NodeName, LinkMessage> sendToNode, int timeoutMs, TimeProvider time)
@@ -22,7 +22,9 @@ internal sealed class TraceHandler(
 
         public HashSet<NodeName> Seen { get; } = [];
 
-        /// <summary>When the other nodes were asked; what is recorded here is waited for.</summary>
+        /// <summary>
+        /// When the other nodes were queried. The timeout begins then, so this node's own trace is always waited for.
+        /// </summary>
         public long? OthersAskedAt { get; set; }
     }
 
@@ -33,7 +35,10 @@ internal sealed class TraceHandler(
     private readonly Dictionary<long, Question> _questions = [];
     private long _lastNumber;
 
-    /// <summary>A peer asks what this node recorded; one that gets no answer says that it has none.</summary>
+    /// <summary>
+    /// Responds to a peer's query for this node's events. If no response is sent, the peer reports this node as
+    /// missing.
+    /// </summary>
     public void Answer(ILinkConnection connection, TraceRequest request) => _reader.TryAsk(request.Action, events =>
     {
         if (events is not null)
@@ -43,7 +48,7 @@ internal sealed class TraceHandler(
         }
     });
 
-    /// <summary>An operator asks what all recorded.</summary>
+    /// <summary>Handles an operator's query for the events of all nodes.</summary>
     public void Ask(Session session, AskTrace asked)
     {
         Question question = new(session, asked, Interlocked.Increment(ref _lastNumber));
@@ -68,7 +73,7 @@ internal sealed class TraceHandler(
         }
     }
 
-    /// <summary>A peer's answer.</summary>
+    /// <summary>Handles a peer's response.</summary>
     public void Take(NodeName node, TraceReply reply)
     {
         Question? question;
@@ -83,7 +88,9 @@ internal sealed class TraceHandler(
         }
     }
 
-    /// <summary>Every so often: answers the questions whose time is over with what there is.</summary>
+    /// <summary>
+    /// Called periodically. Responds to the queries that have timed out with the events collected so far.
+    /// </summary>
     public void Tick()
     {
         List<Question> late;
@@ -105,9 +112,9 @@ internal sealed class TraceHandler(
         }
     }
 
-    /// <param name="question">What was asked.</param>
-    /// <param name="from">Who answers.</param>
-    /// <param name="events">What it recorded; null: it cannot be read.</param>
+    /// <param name="question">The operator's query.</param>
+    /// <param name="from">The node that has responded.</param>
+    /// <param name="events">The events that the node has recorded, or null if they cannot be read.</param>
     private void Gathered(Question question, NodeName from, IReadOnlyList<TraceEvent>? events)
     {
         List<NodeName> ask = [];
@@ -167,7 +174,10 @@ internal sealed class TraceHandler(
         }
     }
 
-    /// <summary>A peer gets one frame: where that is too small, the last event says what is left out.</summary>
+    /// <summary>
+    /// Cuts the events to the one frame that a peer gets. If they do not fit, a last event reports how many are left
+    /// out.
+    /// </summary>
     private IReadOnlyList<TraceEvent> Fitted(AtomicActionId action, IReadOnlyList<TraceEvent> events)
     {
         int fitting = Math.Min(FrameBudget.Count(events), ManagerLimits.TraceEventsPerReplyMax);

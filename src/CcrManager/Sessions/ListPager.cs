@@ -5,19 +5,20 @@ using Ccr.Protocol.Messages;
 namespace Ccr.CcrManager.Sessions;
 
 /// <summary>
-/// Gives long lists in parts, each of which fits one frame: what is left of a list is kept until its session asks for
-/// it. So many lists are kept at a time, and the oldest goes first: who comes back for it is told to ask anew.
+/// Sends long lists in parts, each of which fits one frame. The rest of a list is kept until its session requests it.
+/// Only a limited number of lists is kept, and the oldest is dropped first. Its session then has to request the list
+/// again.
 /// </summary>
 internal sealed class ListPager
 {
     private readonly Lock _lock = new();
     private readonly List<(Session Session, Action<long> GiveNext)> _kept = [];
 
-    /// <summary>Answers a request with a list, or with the first part of it.</summary>
-    /// <param name="session">Who asked.</param>
+    /// <summary>Responds to a request with a list, or with its first part.</summary>
+    /// <param name="session">The requesting session.</param>
     /// <param name="reference">The request's number.</param>
     /// <param name="items">The list.</param>
-    /// <param name="make">Makes the answer: (reference, part, whether there is more).</param>
+    /// <param name="make">Creates the response from the reference, the part, and whether more follows.</param>
     public void Give<TItem>(
         Session session, long reference, IReadOnlyList<TItem> items,
         Func<long, IReadOnlyList<TItem>, bool, SessionMessage> make)
@@ -30,7 +31,7 @@ internal sealed class ListPager
         session.Send(make(reference, more ? [.. items.Take(count)] : items, more));
     }
 
-    /// <summary>Answers <see cref="AskRest"/>.</summary>
+    /// <summary>Responds to <see cref="AskRest"/>.</summary>
     public void GiveNext(Session session, long reference)
     {
         Action<long>? next;
@@ -49,7 +50,7 @@ internal sealed class ListPager
         next(reference);
     }
 
-    /// <summary>The session has ended.</summary>
+    /// <summary>Drops the list of a session that has ended.</summary>
     public void Drop(Session session) => Keep(session, null);
 
     private void Keep(Session session, Action<long>? next)

@@ -11,10 +11,10 @@ internal sealed partial class LocationHandler
     private readonly Dictionary<string, NodeName> _found = new(StringComparer.Ordinal);
     private Dictionary<string, ReplicasChanged> _offers = new(StringComparer.Ordinal);
 
-    /// <summary>Searches for replicas. Set before the first question.</summary>
+    /// <summary>Searches for replicas. Set before the first lookup.</summary>
     public ReplicaLinks? Replicas { get; set; }
 
-    /// <summary>Tells the lanes what has changed. The caller has to kick them.</summary>
+    /// <summary>Notifies the lanes of the changed offers. The caller has to wake the lanes.</summary>
     public void SetReplicas(Dictionary<string, ReplicasChanged> offers)
     {
         lock (_lock)
@@ -46,7 +46,9 @@ internal sealed partial class LocationHandler
         }
     }
 
-    /// <summary>True when a replica offers the service, or it is here, or it was last found at a linked node.</summary>
+    /// <summary>
+    /// True if a replica offers the service, if the service is at this node, or if it was last found at a linked node.
+    /// </summary>
     public bool IsReachable(string server, Func<NodeName, bool> isLinked)
     {
         lock (_lock)
@@ -71,7 +73,10 @@ internal sealed partial class LocationHandler
         }
     }
 
-    /// <summary>It ends a little before the transaction's own timeout, which could not say why.</summary>
+    /// <summary>
+    /// True while a search may still find a replica. The search ends a little before the transaction's own timeout,
+    /// whose error would not give the reason.
+    /// </summary>
     private bool IsSearching(LookUp lookUp) =>
         (_offers.ContainsKey(lookUp.Server) || Replicas?.DiscoveryOf(lookUp.Server) is { IsSearching: true })
         && time.GetElapsedTime(lookUp.AskedAt).TotalMilliseconds < options.BeginTimeoutMs * 0.9;
@@ -115,7 +120,7 @@ internal sealed partial class LocationHandler
         }
     }
 
-    /// <summary>Under the lock: ends the lookups that only a search could have answered.</summary>
+    /// <summary>Ends the lookups that only a search could have resolved. The caller holds the lock.</summary>
     private void EndSearches()
     {
         foreach (LookUp lookUp in _waiting.Values.ToList())

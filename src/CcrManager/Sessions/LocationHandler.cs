@@ -6,9 +6,9 @@ using Ccr.Protocol.Names;
 namespace Ccr.CcrManager.Sessions;
 
 /// <summary>
-/// Answers the lanes' question where a Server is: from the registry of this node, else by asking the Location Server,
-/// which keeps what it learned (and each lane remembers where it found a Server). While the Location Server is down,
-/// a question waits for a limited time.
+/// Resolves the lanes' lookups of Servers. It uses this node's registry first, and otherwise queries the Location
+/// Server. The Location Server caches its results, and each lane remembers where it found a Server. While the Location
+/// Server is down, a lookup waits for a limited time.
 /// </summary>
 internal sealed partial class LocationHandler(
     NodeName self, ServerRegistry registry, CcrManagerOptions options, TimeProvider time)
@@ -27,16 +27,16 @@ internal sealed partial class LocationHandler(
     private Session? _location;
     private long _lastReference;
 
-    /// <summary>The lanes, which get the answers. Set before the first question.</summary>
+    /// <summary>The lanes, which get the results. Set before the first lookup.</summary>
     public LaneSet? Lanes { get; set; }
 
-    /// <summary>A configured peer of which nothing is known yet, or null. Set before the first question.</summary>
+    /// <summary>Returns a configured peer that was never reached, or null. Set before the first lookup.</summary>
     public Func<string?>? NeverReached { get; set; }
 
-    /// <summary>True when there is a link to a node. Set before the first question.</summary>
+    /// <summary>Returns true if there is a link to a node. Set before the first lookup.</summary>
     public Func<NodeName, bool> IsLinked { get; set; } = static _ => false;
 
-    /// <summary>A lane asks.</summary>
+    /// <summary>Handles a lane's lookup.</summary>
     public void Ask(int lane, LocateServer wanted)
     {
         lock (_lock)
@@ -47,7 +47,7 @@ internal sealed partial class LocationHandler(
             }
             else if (IsRouted(wanted.Server))
             {
-                // The list of its replicas is on its way to the lane, and is the answer.
+                // The list of the service's replicas is already on its way to the lane, and resolves the lookup.
             }
             else if (_waiting.TryGetValue((wanted.Server, wanted.Fresh), out LookUp? known))
             {
@@ -69,8 +69,8 @@ internal sealed partial class LocationHandler(
     }
 
     /// <summary>
-    /// The Location Server of this node is there: it is told the peers, and only then asked what waits, for a new one
-    /// knows nobody to ask.
+    /// Called when this node's Location Server has connected. It gets the list of peers before the waiting lookups,
+    /// because a new Location Server knows no peer to query.
     /// </summary>
     public void LocationUp(Session session, Action tellPeers)
     {
@@ -87,7 +87,7 @@ internal sealed partial class LocationHandler(
         session.Connection.Flush();
     }
 
-    /// <summary>The Location Server's answer.</summary>
+    /// <summary>Handles the Location Server's response.</summary>
     public void Take(Located located)
     {
         lock (_lock)
@@ -99,7 +99,9 @@ internal sealed partial class LocationHandler(
         }
     }
 
-    /// <summary>A Server of this node has registered: who waits for it need wait no longer.</summary>
+    /// <summary>
+    /// Ends the waiting lookup for a Server that has registered at this node, if the Location Server is down.
+    /// </summary>
     public void ServerUp(string server)
     {
         lock (_lock)
@@ -132,7 +134,7 @@ internal sealed partial class LocationHandler(
         }
     }
 
-    /// <summary>Ends the questions that have waited too long.</summary>
+    /// <summary>Ends the lookups that have timed out.</summary>
     public void EndLate()
     {
         lock (_lock)
@@ -154,8 +156,9 @@ internal sealed partial class LocationHandler(
     }
 
     /// <summary>
-    /// "Nobody has it" is final for a Client, and not said of a Server that is here (it registers with the manager
-    /// first), nor before all peers that are configured were reached once: one of them may have it (SEM-12).
+    /// Converts the Location Server's response. "No such Server" is final for a Client, so it is avoided in two cases
+    /// (SEM-12). The Server may be at this node, because it registers with the manager first. Or a configured peer that
+    /// was never reached may have it.
     /// </summary>
     private ServerLocated Judged(Located located)
     {
@@ -181,8 +184,8 @@ internal sealed partial class LocationHandler(
     }
 
     /// <summary>
-    /// A Server that is called after a node is looked for there first of all: where that node can be reached, the
-    /// silence of others is not the cause. That of its own Location Server may be.
+    /// Improves the error for a Server whose name begins with a node's name. Such a Server is looked up at that node
+    /// first. If that node is reachable, other silent nodes are not the cause. That node's own Location Server may be.
     /// </summary>
     private Refusal NamesItsNode(string server, Refusal refusal)
     {

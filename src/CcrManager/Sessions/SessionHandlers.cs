@@ -4,10 +4,10 @@ using Ccr.Protocol.Messages;
 
 namespace Ccr.CcrManager.Sessions;
 
-/// <summary>Where messages of sessions go that concern no lane.</summary>
+/// <summary>Handles the session messages that concern no lane.</summary>
 internal sealed class SessionHandlers
 {
-    private const int NotesMax = 30; // with all that a text may have, what a part of a list leaves of a frame
+    private const int NotesMax = 30; // this many notes of the maximum length fit into a frame next to a part of a list
 
     private readonly LinkTable _links;
     private readonly OperatorHandler _operators;
@@ -44,21 +44,23 @@ internal sealed class SessionHandlers
     public OwnLog OwnLog => _links.Log;
 
     /// <summary>
-    /// True when a Server holds a promise that was made to this log, and the log does not hold the start to which it
-    /// was made: then this is an old copy, and the manager has ended (SEM-6). A database is not believed so far, for
-    /// anybody who may prepare a transaction there gives it its name.
+    /// True if a Server has a branch that was prepared under this log, in a start that the log does not contain. This
+    /// log is then an old copy, and the manager has stopped (SEM-6). A database is not trusted for this, because
+    /// anybody who may prepare a transaction there chooses its name.
     /// </summary>
     public bool ShowsOldLog(Found found) => !Registry.IsDatabase(found.Server)
         && found.Branches.Any(branch => OwnLog.Judge(branch.Promised, found.Server) is not null);
 
     /// <summary>
-    /// True when a promise was made to a start of this epoch that was another one: this start has not given the
-    /// action's identifier yet. So on an old copy of the log nothing is undone that the newest one has decided.
+    /// True if a branch was prepared in another start with the same epoch: this start has not assigned the action's ID
+    /// yet. So an old copy of the log undoes nothing that the newest copy has decided.
     /// </summary>
     public bool IsOfAnotherStart(FoundBranch branch) =>
         branch.Promised == _links.Self && Numbers.NeverGave(branch.Action);
 
-    /// <summary>The Location Server of this node has connected: it is told the peers, and they its address.</summary>
+    /// <summary>
+    /// Called when this node's Location Server has connected. It gets the list of peers, and the peers get its address.
+    /// </summary>
     public void LocationArrived(Session session, string address)
     {
         Session? before = Location.Session;
@@ -66,7 +68,7 @@ internal sealed class SessionHandlers
         before?.Connection.Close("A newer Location Server of this node has connected.");
     }
 
-    /// <summary>The Location Server's messages: its answers alone.</summary>
+    /// <summary>Handles a message of the Location Server. Returns false unless it is a response to a lookup.</summary>
     public bool TakeFromLocation(Session session, SessionMessage message)
     {
         if (message is not Located located)
@@ -82,7 +84,9 @@ internal sealed class SessionHandlers
         return true;
     }
 
-    /// <summary>What Clients and operators ask about this node's databases; null where it hosts none.</summary>
+    /// <summary>
+    /// Handles the requests of Clients and operators about this node's databases. Null if the node hosts none.
+    /// </summary>
     public IDatabaseDesk? Databases
     {
         get => Volatile.Read(ref _databases);
@@ -110,7 +114,9 @@ internal sealed class SessionHandlers
         return true;
     }
 
-    /// <summary>The handler need not care how much a frame can take.</summary>
+    /// <summary>
+    /// Sends a response, in parts if necessary, so that the handler need not know the size of a frame.
+    /// </summary>
     private static void Answer(Session session, SessionMessage answer)
     {
         if (answer is Orphans orphans)
@@ -130,12 +136,12 @@ internal sealed class SessionHandlers
         }
     }
 
-    /// <summary>The notes stand beside the first part, and leave it its room.</summary>
+    /// <summary>Limits the notes, because they share a frame with the first part of the list.</summary>
     private static IReadOnlyList<string> FrameBudget(IReadOnlyList<string> notes) => notes.Count <= NotesMax
         ? notes
         : [.. notes.Take(NotesMax), $"{notes.Count - NotesMax} more notes are omitted."];
 
-    /// <summary>Operator's messages that concern no action's lane.</summary>
+    /// <summary>Handles the operator's messages that concern no action's lane.</summary>
     public bool TakeFromOperator(Session session, SessionMessage message) =>
         _operators.Take(session, message) || Maintenance?.Take(session, message) == true;
 

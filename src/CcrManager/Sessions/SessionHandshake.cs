@@ -8,7 +8,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Ccr.CcrManager.Sessions;
 
-/// <summary>The beginning of each session: who says hello, and whether there is a place and a right for that.</summary>
+/// <summary>
+/// The beginning of each session. It reads the hello, and checks the limit on sessions and the caller's permissions.
+/// </summary>
 internal sealed class SessionHandshake(
     SessionTable sessions, SessionHandlers handlers, SessionRights rights, TimeProvider time, ILogger logger)
 {
@@ -18,7 +20,7 @@ internal sealed class SessionHandshake(
     private Refusal? _notAdmitted;
     private volatile Refusal? _dismissed;
 
-    /// <summary>Why new sessions and new actions are refused now; null: they are welcome.</summary>
+    /// <summary>Why new sessions and new actions are rejected now, or null if they are accepted.</summary>
     public Refusal? NotAdmitted
     {
         get => Volatile.Read(ref _notAdmitted);
@@ -30,7 +32,7 @@ internal sealed class SessionHandshake(
     /// <summary>Clients wait for their welcome until <see cref="LetClientsIn"/>.</summary>
     public void KeepClientsWaiting() => _clients = [];
 
-    /// <summary>Clients that wait are welcome, and those who come.</summary>
+    /// <summary>Welcomes the waiting Clients, and lets later ones in at once.</summary>
     public void LetClientsIn()
     {
         List<(Session Session, Hello Hello)> waiting;
@@ -60,7 +62,7 @@ internal sealed class SessionHandshake(
         }
     }
 
-    /// <summary>A connection has come.</summary>
+    /// <summary>Handles a new connection.</summary>
     public void Open(Session session)
     {
         if (sessions.Add(session) is { } full)
@@ -70,7 +72,7 @@ internal sealed class SessionHandshake(
         }
     }
 
-    /// <summary>Takes a session's first message; gives a sentence where it breaks the protocol.</summary>
+    /// <summary>Handles a session's first message. Returns an error message if it violates the protocol.</summary>
     public string? Take(Session session, SessionMessage message)
     {
         if (message is not Hello hello)
@@ -97,7 +99,7 @@ internal sealed class SessionHandshake(
         {
             session.Connection.Close("This user may not connect in that role.");
         }
-        else if (hello.Role == SessionRole.Server // who may serve is trusted; others could end the manager by it
+        else if (hello.Role == SessionRole.Server // others could stop the manager with a false position
             && handlers.OwnLog.Judge(hello.Known, $"the Server {Printable.Of(hello.Program)}") is { } old)
         {
             Reject(session, old);
@@ -115,7 +117,7 @@ internal sealed class SessionHandshake(
         return null;
     }
 
-    /// <summary>No place is left for it: it is told, and so is the log, once in a while.</summary>
+    /// <summary>Rejects a session because a limit is reached, and logs that at a limited rate.</summary>
     private void TurnAway(Session session, Refusal why)
     {
         _turnedAway.Say($"{session}. {why.Text}");

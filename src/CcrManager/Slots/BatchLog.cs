@@ -8,19 +8,21 @@ using Ccr.Protocol.Names;
 
 namespace Ccr.CcrManager;
 
-/// <summary>What became of a batch.</summary>
+/// <summary>The outcome of writing a batch.</summary>
 internal enum BatchFate
 {
-    /// <summary>It is durable, and every later owner of the slot reads it.</summary>
+    /// <summary>The batch is durable, and every later owner of the slot reads it.</summary>
     Written,
 
-    /// <summary>The slot was taken over first. No owner will ever read it.</summary>
+    /// <summary>The slot was taken over first. No owner will ever read the batch.</summary>
     Rejected,
 
-    /// <summary>It may be either.</summary>
+    /// <summary>The batch may be written or rejected.</summary>
     Unknown,
 
-    /// <summary>It was not written, because the store has lost earlier batches. Only a snapshot can follow.</summary>
+    /// <summary>
+    /// The batch was not written, because the store has lost earlier batches. Only a snapshot can follow.
+    /// </summary>
     NeedsSnapshot,
 }
 
@@ -32,7 +34,7 @@ internal interface IBatchStore
 
     /// <summary>Writes a batch as a whole, and waits while the store is down.</summary>
     /// <param name="batch">Log records, one after the other.</param>
-    /// <param name="replaces">True: it replaces all earlier batches, in the same transaction.</param>
+    /// <param name="replaces">True if the batch replaces all earlier batches, in the same transaction.</param>
     BatchFate Write(ReadOnlyMemory<byte> batch, bool replaces);
 }
 
@@ -78,14 +80,14 @@ internal sealed class BatchLog : IAtomicActionLog
 
     public long Position => Volatile.Read(ref _forced);
 
-    /// <summary>Answers the callers whose commit was in progress when this log ended.</summary>
+    /// <summary>The outcomes for the callers whose commit was in progress when this log ended.</summary>
     public LastCommits Commits { get; } = new();
 
     public IReadOnlyList<LogContent> Recovered => Interlocked.Exchange(ref _recovered, []);
 
     public bool IsFull => _live.Octets > LiveOctetsMax;
 
-    /// <summary>The bytes of the live records, and how many fill the log. Any thread may ask.</summary>
+    /// <summary>The size of the live records, and the size at which the log is full. Any thread may read it.</summary>
     public (long Bytes, long Limit) LiveSize => (_live.Octets, LiveOctetsMax);
 
     public bool HasUnfinished => _live.HasTransactions;
@@ -151,7 +153,7 @@ internal sealed class BatchLog : IAtomicActionLog
     }
 
     /// <summary>Flushes the log as a snapshot. Any thread may call it.</summary>
-    /// <exception cref="LogFailedException">It was not written, or may not be.</exception>
+    /// <exception cref="LogFailedException">The snapshot was not written, or its outcome is unknown.</exception>
     public void WriteSnapshot()
     {
         lock (_lock)
@@ -174,7 +176,7 @@ internal sealed class BatchLog : IAtomicActionLog
             }
             catch (LogFailedException)
             {
-                // The store knows, and does not mark the slot as settled.
+                // The store knows of the failure, and does not mark the slot as settled.
             }
 
             _isOver = true;

@@ -4,8 +4,8 @@ using Ccr.Client;
 namespace Ccr.CcrManager;
 
 /// <summary>
-/// One slot of a root, claimed by this process: the directory of a node whose manager may run here. The claim is the
-/// operating system's, so it ends with the process whatever happens (SEM-17).
+/// One slot of a root directory that this process has claimed: the directory of a node whose manager may run here. The
+/// claim is a lock of the operating system, so it always ends with the process (SEM-17).
 /// </summary>
 internal sealed class DirectorySlot : ISlot
 {
@@ -27,7 +27,7 @@ internal sealed class DirectorySlot : ISlot
     /// <inheritdoc/>
     public bool HasUncheckedLog => LogInspector.HasBegun(Layout.LogDirectory);
 
-    /// <summary>Claims a slot whose directory is there; null when another has it.</summary>
+    /// <summary>Claims a slot whose directory exists. Returns null if the slot is already claimed.</summary>
     public static DirectorySlot? TryClaim(string node, NodeLayout layout)
     {
         try
@@ -42,9 +42,9 @@ internal sealed class DirectorySlot : ISlot
     }
 
     /// <summary>
-    /// True when a manager has to run here to finish something: a log was begun, and since its last clean stop it was
-    /// not marked as settled. Cheap, and right at any moment when nobody runs the slot: every start of a manager
-    /// changes the log's mark before it promises anything.
+    /// True if a manager has to run in this slot to finish something: the slot has a log that was not marked as settled
+    /// since its last clean stop. The check is cheap. It is correct whenever nobody runs the slot, because each start
+    /// of a manager changes the log's mark before it prepares anything.
     /// </summary>
     public static bool IsUnsettled(NodeLayout layout)
     {
@@ -58,7 +58,7 @@ internal sealed class DirectorySlot : ISlot
     }
 
     /// <summary>
-    /// Notes that nothing is left to do for what stands in the log: after its clean stop, with the claim still held.
+    /// Records that the log has no unfinished work. Call it after the log's clean stop, with the claim still held.
     /// </summary>
     public void MarkSettled()
     {

@@ -22,7 +22,7 @@ internal sealed class DirectoryStore(EmbeddedCcrManagerOptions options) : ISlotS
     public IEnumerable<string> Abandoned => Names.Where(
         node => Directory.Exists(LayoutOf(node).LogDirectory) && DirectorySlot.IsUnsettled(LayoutOf(node)));
 
-    /// <summary>Only an attempt shows whether a slot is locked, so none is listed.</summary>
+    /// <summary>Returns no slots, because only an attempt to claim a slot shows whether it is locked.</summary>
     public Task<Dictionary<string, SlotStatus>> ListAsync(CancellationToken cancel)
     {
         PrepareRoot();

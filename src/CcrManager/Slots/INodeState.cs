@@ -5,31 +5,35 @@ namespace Ccr.CcrManager;
 /// <summary>Small named values that belong to a node, and go with its log to the next owner.</summary>
 internal interface INodeState
 {
-    /// <summary>Null when it was never written.</summary>
-    /// <exception cref="IOException">It cannot be read.</exception>
+    /// <summary>Reads a value. Returns null if it was never written.</summary>
+    /// <exception cref="IOException">The value cannot be read.</exception>
     byte[]? Read(string name);
 
     /// <summary>Replaces the value as a whole. It is durable when this returns.</summary>
-    /// <exception cref="IOException">It may not be.</exception>
+    /// <exception cref="IOException">The value may not be durable.</exception>
     void Write(string name, ReadOnlySpan<byte> value);
 
     /// <summary>Where the value is, for messages.</summary>
     string PlaceOf(string name);
 }
 
-/// <summary>What a manager needs to know of the place of its log. The defaults are those of a directory.</summary>
+/// <summary>What a manager needs to know about the storage of its log. The defaults are those of a directory.</summary>
 internal interface ILogHome : INodeState
 {
     /// <summary>The log is in the node's directory: its disk can fill up, and no write waits for a server.</summary>
     bool HasLocalLog => true;
 
-    /// <summary>It recognizes its own old copies, and gives a free slot an owner when a peer asks for one.</summary>
+    /// <summary>
+    /// True if the store recognizes its own old copies, and gives a free slot an owner when a peer requests one.
+    /// </summary>
     bool IsSupervised => false;
 
     /// <inheritdoc cref="ISlot.HasSocket"/>
     bool HasSocket => true;
 
-    /// <summary>A log that others can read has a record of a transaction. A hint that does not wait.</summary>
+    /// <summary>
+    /// True if a log that others can read has a record of a transaction. It is a hint, and never blocks.
+    /// </summary>
     bool HasUnfinished => false;
 
     /// <summary>Other nodes may connect to the manager, although it knows none of them.</summary>
@@ -38,18 +42,18 @@ internal interface ILogHome : INodeState
     /// <summary>Null unless the store also knows the addresses of all other nodes.</summary>
     IMembership? Membership => null;
 
-    /// <summary>The application's other slots that have an owner. A hint that does not wait.</summary>
+    /// <summary>The application's other slots that have an owner. It is a hint, and never blocks.</summary>
     IEnumerable<ManagerIdentity> Owners => [];
 
     /// <summary>True if that start of a slot, or a later one, has ended with nothing unfinished.</summary>
     bool HasSettled(NodeName node, uint epoch) => false;
 
     /// <summary>A value of the state of any slot in the store, or null.</summary>
-    /// <exception cref="IOException">It cannot be read.</exception>
+    /// <exception cref="IOException">The value cannot be read.</exception>
     byte[]? ReadStateOf(NodeName node, string name) => null;
 
     /// <summary>Returns when the store has confirmed that nobody had taken the slot over before this call.</summary>
-    /// <exception cref="IOException">It has not.</exception>
+    /// <exception cref="IOException">The store has not confirmed that.</exception>
     Task ConfirmOwnerAsync(CancellationToken cancel) => Task.CompletedTask;
 
     /// <inheritdoc cref="ISlotStore.AskForOwner"/>
@@ -68,7 +72,7 @@ internal interface ILogHome : INodeState
     {
     }
 
-    /// <summary>Sets what is called once, with the reason, when the log is no longer this process's.</summary>
+    /// <summary>Sets the callback for when this process loses the log. It is called once, with the reason.</summary>
     void OnLost(Action<string> stop)
     {
     }

@@ -4,9 +4,9 @@ using Ccr.Protocol.Names;
 namespace Ccr.CcrManager;
 
 /// <summary>
-/// The latest commit decisions of one start of a log. A process that was fenced cannot ask the slot's new owner, so it
-/// tells its callers from here how their transactions ended. The log also writes commits of earlier starts and of other
-/// nodes, whose counters repeat.
+/// The latest commit decisions of one start of a log. A process that was fenced cannot query the slot's new owner, so
+/// its callers get their outcomes from here. The log also writes commits of earlier starts and of other nodes, whose
+/// counters repeat.
 /// </summary>
 internal sealed class LastCommits
 {
@@ -42,7 +42,7 @@ internal sealed class LastCommits
         }
     }
 
-    /// <summary>The log writes nothing more.</summary>
+    /// <summary>Records that the log writes nothing more.</summary>
     public void Close()
     {
         lock (_lock)
@@ -53,7 +53,7 @@ internal sealed class LastCommits
 
     /// <summary>
     /// The outcome of a transaction of this start that the log had to decide. Null while the log is open.
-    /// <see cref="Outcome.InDoubt"/>: only the slot's next owner can know.
+    /// <see cref="Outcome.InDoubt"/> means that only the slot's next owner can know.
     /// </summary>
     public Outcome? Of(AtomicActionId action)
     {

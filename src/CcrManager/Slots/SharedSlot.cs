@@ -7,7 +7,10 @@ namespace Ccr.CcrManager;
 /// <summary>A slot that another process can take over while its manager still runs. A store adds its fence.</summary>
 internal abstract class SharedSlot : ISlot, IBatchStore, ILogHome
 {
-    /// <summary>An owner that sleeps through more takeovers cannot learn what became of its last batch.</summary>
+    /// <summary>
+    /// How many takeovers a slot remembers. An owner that sleeps through more cannot learn the outcome of its last
+    /// batch.
+    /// </summary>
     public const int TakeoversKept = 16;
 
     private readonly ISlotStore _store;
@@ -18,7 +21,7 @@ internal abstract class SharedSlot : ISlot, IBatchStore, ILogHome
     private int _isRewriting, _isReleased;
 
     /// <summary>Reads the log. <see cref="TryWriteSnapshot"/> has to follow.</summary>
-    /// <exception cref="InvalidDataException">It is damaged.</exception>
+    /// <exception cref="InvalidDataException">The log is damaged.</exception>
     protected SharedSlot(ISlotStore store, ManagerIdentity self, IEnumerable<byte[]> batches) =>
         (_store, Log) = (store, new BatchLog(self, batches, this));
 
@@ -97,7 +100,7 @@ internal abstract class SharedSlot : ISlot, IBatchStore, ILogHome
         }
     }
 
-    /// <summary>When this returns, the slot's manager sends nothing more.</summary>
+    /// <summary>Marks the slot as lost. When this returns, the slot's manager sends nothing more.</summary>
     public void Lose(SlotLossKind kind, string detail = "", string holder = "")
     {
         lock (_losing)
@@ -137,14 +140,19 @@ internal abstract class SharedSlot : ISlot, IBatchStore, ILogHome
         }
     }
 
-    /// <summary>If the store cannot be told, the slot's heartbeat stops, and another process takes it over.</summary>
+    /// <summary>
+    /// Releases the slot. If the store cannot be reached, the slot's heartbeat stops, and another process takes the
+    /// slot over.
+    /// </summary>
     protected abstract void Release(bool isFree);
 
     protected virtual string TextOf(SlotLoss loss) => loss.InDatabase;
 
     protected abstract void ReportLoss(string why);
 
-    /// <summary>A snapshot restores what the store has lost. The heartbeat must not wait for it.</summary>
+    /// <summary>
+    /// Writes a snapshot in the background, to restore what the store has lost. The heartbeat must not wait for it.
+    /// </summary>
     protected void RewriteLater(Action<Action> runLater)
     {
         if (Interlocked.Exchange(ref _isRewriting, 1) == 0)

@@ -7,15 +7,19 @@ internal enum SlotLossKind
     /// <summary>The store no longer has the slot, or has an earlier start of it.</summary>
     Vanished,
 
-    /// <summary>A branch, the detail, shows that the log has had another owner.</summary>
+    /// <summary>A branch shows that the log has had another owner. The detail is the branch's name.</summary>
     OtherOwner,
     WriteUnconfirmed,
 
-    /// <summary>The holder lacks a database, the detail.</summary>
+    /// <summary>
+    /// The holder passes the slot on, because it lacks a database. The detail is the database's name.
+    /// </summary>
     PassedOn,
 }
 
-/// <summary>Why a process no longer has a slot. SQL stores and clusters have released their own wording.</summary>
+/// <summary>
+/// Why a process no longer has a slot. SQL stores and clusters each keep the wording of their earlier releases.
+/// </summary>
 internal sealed record SlotLoss(SlotLossKind Kind, string Node, string Detail = "", string Holder = "")
 {
     public string InDatabase => Kind switch

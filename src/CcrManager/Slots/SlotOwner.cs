@@ -8,7 +8,7 @@ internal enum SlotState
     /// <summary>The store is not known yet.</summary>
     Choosing,
 
-    /// <summary>It takes a slot, and recovers that slot's log.</summary>
+    /// <summary>The process takes a slot, and recovers that slot's log.</summary>
     Claiming,
     Running,
 
@@ -18,10 +18,10 @@ internal enum SlotState
     /// <summary>The store has been silent for so long that another process may have taken over.</summary>
     StoreDown,
 
-    /// <summary>Its manager has ended. It claims again when that manager is closed.</summary>
+    /// <summary>The manager has ended. The process claims again when that manager is closed.</summary>
     Fenced,
 
-    /// <summary>It claims no more, on request or after a failure.</summary>
+    /// <summary>The process claims no more, on request or after a failure.</summary>
     Stopping,
 }
 
@@ -48,7 +48,10 @@ internal sealed class SlotOwner(TimeProvider time)
 
     private static readonly TimeSpan ClaimInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>No database is dropped and created again in less time, so a busy program never checks first.</summary>
+    /// <summary>
+    /// The pause after which a young slot is checked before a transaction. No database is dropped and created again in
+    /// less time, so a busy program never checks.
+    /// </summary>
     private static readonly TimeSpan Idle = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan ChecksFirstFor = TimeSpan.FromMinutes(10);
 
@@ -71,7 +74,9 @@ internal sealed class SlotOwner(TimeProvider time)
         _ => _phase,
     };
 
-    /// <summary>The manager of its own slot, from the end of that manager's start until it is closed.</summary>
+    /// <summary>
+    /// The manager of the process's own slot, from the end of that manager's start until it is closed.
+    /// </summary>
     public ManagerIdentity? Manager { get; private set; }
 
     /// <summary>The program's start need not wait any longer.</summary>
@@ -93,17 +98,25 @@ internal sealed class SlotOwner(TimeProvider time)
         _ => new(SlotReasonKind.NoSlot, _store.Place, _detail),
     };
 
-    /// <summary>The same for the health report, which also shows a failure that has not lasted long.</summary>
+    /// <summary>
+    /// Like <see cref="WhyUnavailable"/>, but for the health report, which also shows a failure that has not lasted
+    /// long.
+    /// </summary>
     public SlotReason? WhyUnhealthy =>
         _status is { Failure: { } failure, NeedsRecheck: true } ? _store.Down(failure) : WhyUnavailable;
 
     /// <summary>Why a node's manager refuses new transactions. Its Clients cannot wait for a heartbeat.</summary>
     public SlotReason? WhyRefused => IsDownFor(TimeSpan.Zero) ? _store.Down(_status.Failure) : null;
 
-    /// <summary>Transactions that need no log then begin without a slot. A dropped store is no outage.</summary>
+    /// <summary>
+    /// True during an outage of the store. Transactions that need no log then begin without a slot. A dropped store is
+    /// no outage.
+    /// </summary>
     public bool HasOutage => State == SlotState.StoreDown && _status.Failure is not null && !_isMissing;
 
-    /// <summary>The same for a store that has worked. One that has never answered may only be slow.</summary>
+    /// <summary>
+    /// True during an outage of a store that has worked before. A store that has never responded may only be slow.
+    /// </summary>
     public bool HasLostStore => HasOutage && _startedAt is not null;
 
     /// <summary>No heartbeat has run for long, as under a debugger. The next one may confirm the slot.</summary>
@@ -114,13 +127,16 @@ internal sealed class SlotOwner(TimeProvider time)
     public void Chosen(StoreInfo store, SlotPolicy policy) =>
         (_phase, _store, _policy, _detail, _startedAt) = (SlotState.Claiming, store, policy, null, null);
 
-    /// <summary>A connection that waits for a slow DROP DATABASE times out. The store then stays missing.</summary>
+    /// <summary>
+    /// Records the store's status. A missing store stays missing until a request succeeds, because a connection that
+    /// waits for a slow DROP DATABASE only times out.
+    /// </summary>
     public void Observed(StoreStatus status) =>
         (_status, _isMissing) = (status, status.Failure is not null && (_isMissing || status.IsMissing));
 
     public void ClaimBegun() => _claimedAt = time.GetTimestamp();
 
-    /// <summary>It has taken a slot that it can lose while it runs.</summary>
+    /// <summary>The process has taken a slot that it can lose while it runs.</summary>
     public void Claimed(ManagerIdentity manager, LastCommits commits)
     {
         _wasEmptied |= _logs.Exists(one => one.Manager.Node == manager.Node && one.Manager.Log != manager.Log);
@@ -169,12 +185,13 @@ internal sealed class SlotOwner(TimeProvider time)
     public void Used() => _usedAt = time.GetTimestamp();
 
     /// <summary>
-    /// Whether the store is asked before a transaction or a health check. Tests and installers drop their database, and
-    /// begin a transaction before the next heartbeat. It would end in doubt. So a young slot is checked after a pause.
-    /// A reset can be shorter than that pause, so after the first one it is always checked.
+    /// Whether the store is checked before a transaction or a health check. Tests and installers drop their database,
+    /// and begin a transaction before the next heartbeat. That transaction would end in doubt. So a young slot is
+    /// checked after a pause. A reset of the database can be shorter than that pause, so after the first reset a young
+    /// slot is always checked.
     /// </summary>
     public bool NeedsCheck(bool isTransaction) => _status.Failure is not null
-        ? _isMissing || (isTransaction && _startedAt is null) // a store that has never answered may only be slow
+        ? _isMissing || (isTransaction && _startedAt is null) // a store that has never responded may only be slow
         : State is not (SlotState.Running or SlotState.Unsure)
             || (_store.MayBeDropped && (_wasEmptied || Since(_usedAt) > Idle) && Since(_startedAt) < ChecksFirstFor);
 
@@ -187,7 +204,9 @@ internal sealed class SlotOwner(TimeProvider time)
     public bool IsDownFor(TimeSpan duration) =>
         _status.Failure is not null && Since(_status.AnsweredAt) - duration > _store.DownAfter;
 
-    /// <summary>Null unless another process may have ended the database sessions of this manager.</summary>
+    /// <summary>
+    /// Returns a reason if another process may have ended the database sessions of this manager, and otherwise null.
+    /// </summary>
     public SlotReason? WhyFenced(ManagerIdentity manager) =>
         _policy == SlotPolicy.ClaimOnce || (State == SlotState.Running && Manager == manager)
             ? null

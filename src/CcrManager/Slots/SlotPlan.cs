@@ -7,7 +7,9 @@ namespace Ccr.CcrManager;
 
 /// <summary>How a process runs managers in the slots of its store.</summary>
 /// <param name="Options">The timing of takeovers and of the stop.</param>
-/// <param name="StartOf">What the manager of a slot is made of. The flag says that the slot was taken over.</param>
+/// <param name="StartOf">
+/// Returns what is needed to start a slot's manager. The flag is true if the slot was taken over.
+/// </param>
 /// <param name="Time">The clock.</param>
 /// <param name="Logger">The managers' logger.</param>
 internal sealed record SlotPlan(
@@ -18,7 +20,10 @@ internal sealed record SlotPlan(
     /// <summary>Replaces <see cref="Options"/> for the process's own slot.</summary>
     public EmbeddedCcrManagerOptions? OwnOptions { get; init; }
 
-    /// <summary>Runs before transactions may begin, after a first takeover of abandoned slots. Null: neither.</summary>
+    /// <summary>
+    /// Runs before transactions may begin, after a first takeover of abandoned slots. If it is null, the start waits
+    /// for neither.
+    /// </summary>
     public Func<SlotManager, CancellationToken, Task>? Recover { get; init; }
 
     /// <summary>Whether another claim may succeed after this error.</summary>
@@ -51,7 +56,7 @@ internal sealed record SlotPlan(
         await HostedManager.StartAsync(start with { Parts = slot.PartsOf(start.Parts) }, cancel).ConfigureAwait(false),
         start.IsAdopted ? Options : OwnOptions ?? Options, Time);
 
-    /// <exception cref="OptionsValidationException">They are wrong; the message says what to do.</exception>
+    /// <exception cref="OptionsValidationException">The options are invalid. The message says what to do.</exception>
     private static CcrManagerOptions OptionsOf(
         ISlot slot, bool isAdopted, EmbeddedCcrManagerOptions options, IConfiguration? configuration,
         Replicas.ReplicaNetwork? network)

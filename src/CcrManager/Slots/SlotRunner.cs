@@ -5,8 +5,9 @@ using Ccr.Client;
 namespace Ccr.CcrManager;
 
 /// <summary>
-/// Does the I/O for a <see cref="SlotOwner"/>: it claims a slot, runs its manager, and closes that after a fence. While
-/// it has a manager, it also takes over abandoned slots. Replicas, cluster nodes and directories all use it.
+/// Does the I/O for a <see cref="SlotOwner"/>: it claims a slot, runs its manager, and closes that manager after a
+/// fence. While it has a manager, it also takes over abandoned slots. Replicas, cluster nodes and directories all use
+/// it.
 /// </summary>
 internal sealed class SlotRunner(TimeProvider time) : IAsyncDisposable
 {
@@ -24,10 +25,12 @@ internal sealed class SlotRunner(TimeProvider time) : IAsyncDisposable
     private volatile SlotManager? _own;
     private volatile Adoption? _adoption;
 
-    /// <summary>Null until the start. It is disposed of with this object.</summary>
+    /// <summary>The store, or null until the start. It is disposed of with this object.</summary>
     public ISlotStore? Store { get; private set; }
 
-    /// <summary>The manager of the process's own slot. It is another one after each fence, and null between.</summary>
+    /// <summary>
+    /// The manager of the process's own slot. A new one follows each fence, and the value is null in between.
+    /// </summary>
     public SlotManager? Own => _own;
 
     public Adoption? Adoption => _adoption;
@@ -103,7 +106,7 @@ internal sealed class SlotRunner(TimeProvider time) : IAsyncDisposable
         }
     }
 
-    /// <summary>The managers keep running.</summary>
+    /// <summary>Stops claiming slots. The managers keep running.</summary>
     public async Task StopClaimingAsync()
     {
         Tell(static owner => owner.Stop());
@@ -187,7 +190,8 @@ internal sealed class SlotRunner(TimeProvider time) : IAsyncDisposable
                     Tell(owner => owner.Claimed(log.Self, log.Commits));
                 }
 
-                slot.PartsOf(ManagerParts.Real).StateOf(slot.Layout).OnLost(_ => _fenced.Set()); // until it has started
+                // Signals a fence that comes before the manager has started.
+                slot.PartsOf(ManagerParts.Real).StateOf(slot.Layout).OnLost(_ => _fenced.Set());
                 ManagerStart start = plan.StartOf(slot, false);
                 return await plan.StartAsync(
                     slot, start with { End = (reason, code) => Ended(start, reason, code) }, _stopping.Token)
@@ -224,7 +228,10 @@ internal sealed class SlotRunner(TimeProvider time) : IAsyncDisposable
         Interlocked.Exchange(ref _adoption, null)?.DisposeAsync().AsTask() ?? Task.CompletedTask,
         Interlocked.Exchange(ref _own, null)?.DisposeAsync().AsTask() ?? Task.CompletedTask);
 
-    /// <summary>A cancelled source is not disposed of: commits may still hold its token.</summary>
+    /// <summary>
+    /// Passes the store's status to the owner, and updates the outage token. A cancelled token source is not disposed
+    /// of, because commits may still hold its token.
+    /// </summary>
     private void Observe(SlotOwner owner)
     {
         owner.Observed(Store!.Heartbeat!.Status);

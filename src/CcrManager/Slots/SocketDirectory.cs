@@ -23,7 +23,7 @@ internal sealed class SocketDirectory : IDisposable
 
     public NodeLayout Layout { get; }
 
-    /// <summary>A cleaner of temporary files may have deleted it.</summary>
+    /// <summary>False if the directory was never created, or if a cleaner of temporary files has deleted it.</summary>
     public bool Exists => WasCreated && Directory.Exists(Layout.Root);
 
     private bool WasCreated { get; }
@@ -75,7 +75,7 @@ internal sealed class SocketDirectory : IDisposable
     private static FileStream Lock(NodeLayout layout, FileMode mode) =>
         new(layout.TemporaryMark, mode, FileAccess.Write, FileShare.None, bufferSize: 0);
 
-    /// <summary>Only by name: anybody can create a directory here.</summary>
+    /// <summary>Deletes only files with known names, because anybody can create a directory here.</summary>
     [SuppressMessage("ApiDesign", "RS0030", Justification = "It compares with the time of a file.")]
     private static void DeleteIfStale(DirectoryInfo found)
     {
@@ -88,7 +88,7 @@ internal sealed class SocketDirectory : IDisposable
             return;
         }
 
-        Lock(layout, FileMode.Open).Dispose(); // throws while its process runs
+        Lock(layout, FileMode.Open).Dispose(); // throws while the directory's process runs
         foreach (string file in Contents.Select(name => Path.Combine(layout.Root, name))
             .Concat([layout.LocationAddressFile, layout.ManagerAddressFile, mark.FullName]))
         {
@@ -107,7 +107,7 @@ internal sealed class SocketDirectory : IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // It is in use, or another user's.
+            // The directory is in use, or belongs to another user.
         }
     }
 }

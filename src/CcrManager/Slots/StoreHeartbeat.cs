@@ -3,11 +3,11 @@ using Ccr.Client;
 namespace Ccr.CcrManager;
 
 /// <summary>What the heartbeats have shown of a store.</summary>
-/// <param name="AnsweredAt">The timestamp of the last one that has succeeded.</param>
-/// <param name="Failure">That of the last one.</param>
+/// <param name="AnsweredAt">The timestamp of the last successful heartbeat.</param>
+/// <param name="Failure">The error of the last heartbeat, or null.</param>
 /// <param name="NeedsRecheck">An error may have ended the sessions that show this process to be alive.</param>
-/// <param name="IsMissing">The failure says that the store is dropped, or still to be created.</param>
-/// <param name="Denial">The error, if the failure says that this user may not use the store.</param>
+/// <param name="IsMissing">The failure shows that the store is dropped, or still to be created.</param>
+/// <param name="Denial">The error, if the failure shows that this user may not use the store.</param>
 internal sealed record StoreStatus(
     long? AnsweredAt = null, IOException? Failure = null, bool NeedsRecheck = false, bool IsMissing = false,
     Exception? Denial = null);
@@ -35,7 +35,7 @@ internal abstract class StoreHeartbeat(TimeProvider time, TimeSpan interval, Tim
     /// <summary>Called on the heartbeat's thread after each change of <see cref="Status"/>.</summary>
     public Action? Changed { get; set; }
 
-    /// <summary>Ends with the first heartbeat, whatever its result.</summary>
+    /// <summary>Completes with the first heartbeat, whatever its result.</summary>
     public Task First => _first.Task;
 
     public IOException? Failure => Status.Failure;
@@ -49,7 +49,10 @@ internal abstract class StoreHeartbeat(TimeProvider time, TimeSpan interval, Tim
     public void Start() => _running = Task.Factory.StartNew(
         Run, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
-    /// <summary>Ends when the store was asked, after this call, whether it still has this process's slots.</summary>
+    /// <summary>
+    /// Checks whether the store still has this process's slots. The task completes after a check that began after this
+    /// call.
+    /// </summary>
     /// <param name="isNeeded">A transaction is waiting.</param>
     public virtual Task CheckAsync(bool isNeeded = false)
     {
@@ -95,7 +98,7 @@ internal abstract class StoreHeartbeat(TimeProvider time, TimeSpan interval, Tim
     /// <summary>Logs a failed heartbeat, and returns the next status.</summary>
     protected abstract StoreStatus Failed(IOException failure);
 
-    /// <summary>Checks the slots without a heartbeat. False: a heartbeat is needed.</summary>
+    /// <summary>Checks the slots without a heartbeat. Returns false if a heartbeat is needed.</summary>
     protected virtual bool TryConfirm() => false;
 
     protected void Answered() => Status = new StoreStatus(time.GetTimestamp());

@@ -8,9 +8,9 @@ using Ccr.Transport;
 namespace Ccr.CcrManager.Links;
 
 /// <summary>How to call a node or a partner.</summary>
-/// <param name="Name">The name that its certificate must have.</param>
+/// <param name="Name">The name that the peer's certificate must have.</param>
 /// <param name="Address">"HOST:PORT".</param>
-/// <param name="Target">Its title and selectors.</param>
+/// <param name="Target">The peer's title and selectors.</param>
 internal sealed record OsiRoute(NodeName Name, string Address, OsiTarget Target);
 
 /// <summary>The OSI associations that carry the branches of one link, by their numbers in the core.</summary>

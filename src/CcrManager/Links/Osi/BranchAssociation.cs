@@ -13,10 +13,10 @@ internal abstract class BranchAssociation(AssociationGroup group, OsiConnection 
 {
     public OsiConnection Connection => connection;
 
-    /// <summary>Its number in the core.</summary>
+    /// <summary>The association's number in the core.</summary>
     public long Number => number;
 
-    /// <summary>The lane of its current or last branch, if any.</summary>
+    /// <summary>The lane of the association's current or last branch, if any.</summary>
     public abstract LaneHost? Lane { get; }
 
     protected AssociationGroup Group => group;

@@ -31,7 +31,7 @@ internal sealed class IncomingAssociation(AssociationGroup group, OsiConnection 
     {
         if (Association.IsInitiator)
         {
-            Association.Release(); // it was opened here, and no lane will reuse it after the partner's recovery
+            Association.Release(); // opened here, and no lane reuses it after the partner's recovery
         }
     }
 

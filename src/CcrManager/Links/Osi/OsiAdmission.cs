@@ -5,7 +5,9 @@ using Ccr.Protocol.Names;
 
 namespace Ccr.CcrManager.Links;
 
-/// <summary>Answers A-ASSOCIATE: identifies the caller, and finds the link that its association belongs to.</summary>
+/// <summary>
+/// Responds to A-ASSOCIATE: identifies the caller, and finds the link that its association belongs to.
+/// </summary>
 internal sealed class OsiAdmission(OsiNetwork network)
 {
     private const CcrRequirements Units = CcrRequirements.StaticCommitment | CcrRequirements.NochangeCompletion;
@@ -81,7 +83,10 @@ internal sealed class OsiAdmission(OsiNetwork network)
         connection.Association.Accept(null);
     }
 
-    /// <summary>A node's branches count only on a link that has verified this very start of its log (SEM-6).</summary>
+    /// <summary>
+    /// Adds an association to its node's link. A node's branches count only on a link that has verified exactly this
+    /// start of the node's log (SEM-6).
+    /// </summary>
     private void JoinLink(OsiConnection connection, AssociateRequested request, NodeName node)
     {
         ManagerIdentity? caller = (request.Initialize!.User.Profile() as IdentityData)?.Identity;
@@ -92,7 +97,7 @@ internal sealed class OsiAdmission(OsiNetwork network)
                 continue;
             }
 
-            if (!control.Settled.IsCompleted) // this connection has overtaken the end of the hellos
+            if (!control.Settled.IsCompleted) // this connection has arrived before the link's handshake has ended
             {
                 _ = control.Settled.ContinueWith(_ => Answer(connection, request), TaskScheduler.Default);
                 return;

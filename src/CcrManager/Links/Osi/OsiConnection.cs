@@ -38,7 +38,7 @@ internal sealed class OsiConnection(OsiNetwork network, OsiAssociation associati
     private int _pendingBytes;
     private bool _hasEnded;
 
-    /// <summary>Use it only within <see cref="Enter"/>.</summary>
+    /// <summary>The association. Use it only within <see cref="Enter"/>.</summary>
     public OsiAssociation Association => association;
 
     /// <summary>Null while the TCP connection is being opened.</summary>

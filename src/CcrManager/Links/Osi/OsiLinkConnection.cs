@@ -7,7 +7,7 @@ namespace Ccr.CcrManager.Links;
 
 /// <summary>
 /// An OSI link between two nodes. Its control association carries the hellos and the other messages between the
-/// managers in P-DATA. The branches have associations of their own, which end when that one ends.
+/// managers in P-DATA. The branches have associations of their own, which end when the control association ends.
 /// </summary>
 internal sealed class OsiLinkConnection(
     OsiNetwork network, Link link, OsiConnection control, NodeName node, OsiRoute? route) : ILinkConnection, IOsiUser
@@ -26,7 +26,7 @@ internal sealed class OsiLinkConnection(
 
     public string Description => $"OSI, {control.Socket?.Description}";
 
-    /// <summary><see cref="OsiNetwork.BytesSent"/> counts them for all associations.</summary>
+    /// <summary>Always 0, because <see cref="OsiNetwork.BytesSent"/> counts the bytes of all associations.</summary>
     public long OctetsSent => 0;
 
     public void Send(LinkMessage message)

@@ -50,7 +50,8 @@ internal sealed class OsiNetwork : IFrameSink, IAsyncDisposable
         _unreachable = NewLog(ManagerLog.PeerUnreachable, 1);
         Admission = new OsiAdmission(this);
 
-        // In another node's log, a partner's name may mean another program. Ours would confirm that one's commits.
+        // An adopted log gets no partners. In another node's log, a partner's name may mean another program, and this
+        // node's partner would confirm that program's commits.
         foreach ((string name, PartnerOptions settings) in options.IsAdopted ? [] : options.Partners)
         {
             Partner partner = new(this, NodeName.Parse(name), settings);
@@ -87,7 +88,9 @@ internal sealed class OsiNetwork : IFrameSink, IAsyncDisposable
     public long BytesSent => Interlocked.Read(ref _bytesSent);
 
     /// <summary>Introduces the partners to the lanes, and listens if there is an address.</summary>
-    /// <exception cref="IOException">It cannot listen, or a partner has the name of a known node.</exception>
+    /// <exception cref="IOException">
+    /// The listener cannot be opened, or a partner has the name of a known node.
+    /// </exception>
     public void Start(string? address, FrameListenerOptions options)
     {
         foreach (AssociationGroup group in _partnerLinks.Values)
@@ -182,7 +185,7 @@ internal sealed class OsiNetwork : IFrameSink, IAsyncDisposable
     public void LogUnreachable(Partner partner, string why) =>
         _unreachable.Say($"The partner {partner.Identity.Node} cannot be reached. {why}");
 
-    /// <summary>Standard CCR cannot tell the partner the reason.</summary>
+    /// <summary>Logs the reason for a rollback, because standard CCR cannot send it to the partner.</summary>
     public void LogRollback(Partner partner, Refusal why) =>
         _rollbacks.Say($"A branch of the partner {partner.Identity.Node} is rolled back. {why.Text}");
 

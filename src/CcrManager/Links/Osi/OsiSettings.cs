@@ -12,7 +12,7 @@ internal static class OsiSettings
 {
     private const int TitleLengthMax = 2_048;
 
-    /// <summary>A sentence for each invalid setting.</summary>
+    /// <summary>Returns an error message for each invalid setting.</summary>
     public static IEnumerable<string> Check(CcrManagerOptions options)
     {
         if (ObjectId.Parse(options.OsiArc ?? "") is null)

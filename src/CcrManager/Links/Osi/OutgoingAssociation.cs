@@ -44,7 +44,7 @@ internal sealed class OutgoingAssociation(AssociationGroup group, OsiConnection 
             Notify(Lane, new Data(Number, new BeginRc()));
         }
 
-        // The lane decides when, because it may be giving this association to a branch right now.
+        // The lane decides when to release, because it may be giving this association to a branch right now.
         if (_isAccepted && !_isReleaseRequested
             && (Association.IsLowOnSerials || (Association.IsIdle && unusedMs >= Group.Network.Options.OsiIdleMs)))
         {
@@ -78,7 +78,7 @@ internal sealed class OutgoingAssociation(AssociationGroup group, OsiConnection 
             case Abort { Refusal.Code: RefusalCode.Asked } when Association.IsIdle:
                 Association.Release();
                 return;
-            case ExtendData extend when Group.Partner is { } partner: // all its Servers are that one branch
+            case ExtendData extend when Group.Partner is { } partner: // all Servers of a partner share that one branch
                 BegunAt begun = new(new BranchId(Group.Network.Title.Whole!, _branch), 0, []);
                 ServerPlace place = new(extend.Server, partner.Identity.Node, begun, null);
                 Notify(Lane, new ExtendedData(Number, extend.Reference, place));
