@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace Ccr.LocationServer;
 
 /// <summary>
-/// The session that the Location Server keeps with its node's CCR Manager: it answers where Servers are and learns who
-/// the peers are. While there is no manager, it tries again and all else goes on.
+/// The Location Server's session with its node's CCR Manager. It responds to lookups of Servers, and receives the list
+/// of peers. While there is no manager, it keeps reconnecting, and the rest of the Location Server continues.
 /// </summary>
 internal sealed class ManagerConnection(
     NodeName node, string managerSocket, string ownAddress, LookUps lookUps, PeerSet peers, PeerDialer dialer,

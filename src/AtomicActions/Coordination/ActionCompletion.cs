@@ -3,17 +3,21 @@ using Ccr.Protocol.Messages;
 namespace Ccr.AtomicActions;
 
 /// <summary>
-/// The end of an action here, when no branch below has anything more to say: what is written, who is told, and in which
-/// order.
+/// Completes an action at this node, when no message from a branch below is outstanding. It determines what is logged,
+/// who is notified, and in which order.
 /// </summary>
 internal sealed class ActionCompletion(Lane lane, Coordinator coordinator, ActionRecords records)
 {
     private readonly int _startedFractionUs = lane.NowFractionUs;
 
-    /// <summary>All have committed without damage, and a node below still owes its confirmation (SEM-2).</summary>
+    /// <summary>
+    /// True if all branches have committed without damage, and a node below still owes its confirmation (SEM-2).
+    /// </summary>
     internal bool IsVisible { get; private set; }
 
-    /// <summary>Tells the Client or the superior as soon as only confirmations are missing.</summary>
+    /// <summary>
+    /// Notifies the Client or the superior that the commit is visible, as soon as only confirmations are missing.
+    /// </summary>
     internal void TellIfVisible()
     {
         if (IsVisible || coordinator is not { AcceptsVisible: true, Phase: ActionPhase.Committing }
@@ -33,11 +37,12 @@ internal sealed class ActionCompletion(Lane lane, Coordinator coordinator, Actio
         lane.OnVisible?.Invoke(coordinator.Action);
     }
 
-    /// <summary>All have committed, as far as they can.</summary>
+    /// <summary>Called when all branches have committed, as far as they can.</summary>
     /// <remarks>
-    /// At a leaf the end is durable before it is confirmed. Suppose osaka confirmed, and its record were lost with the
-    /// machine: in doubt again, it would ask tokyo, which has forgotten the action because osaka had confirmed. The
-    /// answer would be "unknown", and osaka would call a committed branch rolled back (ccr-standard.md 5).
+    /// At a leaf, the end is durable before it is confirmed. Suppose that osaka confirmed, and then lost its record
+    /// with the machine. osaka would be in doubt again, and would query tokyo. tokyo has forgotten the action, because
+    /// osaka had confirmed. Its response would be "unknown", and osaka would treat a committed branch as rolled back
+    /// (ccr-standard.md 5).
     /// </remarks>
     internal void Committed()
     {
@@ -49,8 +54,8 @@ internal sealed class ActionCompletion(Lane lane, Coordinator coordinator, Actio
             return;
         }
 
-        // An intermediate's log-commit needs no such care: it would only confirm again. A decision by hand has no
-        // log-commit, whatever is below (docs/adr/0005).
+        // An intermediate with a log-commit need not wait for the flush, because after a crash it would only confirm
+        // again. A manual decision has no log-commit, whatever branches are below (docs/adr/0005).
         bool isAwaited = coordinator.DecidedAt == 0 || coordinator.ByHand.Taken is not null;
 
         // After the notice "visible" no caller waits for the confirmation, so the record joins the next flush.
@@ -65,7 +70,7 @@ internal sealed class ActionCompletion(Lane lane, Coordinator coordinator, Actio
         up.Committed(damage > 0 || isAwaited ? ended : 0);
     }
 
-    /// <summary>All have rolled back, or are presumed to.</summary>
+    /// <summary>Called when all branches have rolled back, or are presumed to.</summary>
     internal void RolledBack()
     {
         long damage = records.NoteDamage(Outcome.RolledBack, reported: coordinator.Up is null);
@@ -84,10 +89,10 @@ internal sealed class ActionCompletion(Lane lane, Coordinator coordinator, Actio
         up.RolledBack();
     }
 
-    /// <summary>At the root the Client is told, and what it may still ask for is kept (SEM-1).</summary>
-    /// <param name="outcome">How it ended.</param>
-    /// <param name="after">The log's position that the answer waits for.</param>
-    /// <param name="decidedAlone">The one Server that decided; null where this node did.</param>
+    /// <summary>Notifies the Client at the root, and keeps the outcome for its later queries (SEM-1).</summary>
+    /// <param name="outcome">The action's outcome.</param>
+    /// <param name="after">The log position that the response waits for.</param>
+    /// <param name="decidedAlone">The one Server that decided, or null if this node decided.</param>
     internal void AtRoot(Outcome outcome, long after, LocalBranch? decidedAlone = null)
     {
         bool isCommitted = outcome == Outcome.Committed;

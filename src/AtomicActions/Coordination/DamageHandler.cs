@@ -6,28 +6,28 @@ using Ccr.Protocol.Names;
 namespace Ccr.AtomicActions;
 
 /// <summary>
-/// Heuristic damage, kept until an operator forgets it, and reported to the superior's manager where no APDU can
-/// carry it, until that has noted it (SEM-4).
+/// Keeps heuristic damage until an operator forgets it. If no APDU can carry the damage, it is reported to the
+/// superior's manager until that manager acknowledges it (SEM-4).
 /// </summary>
 internal sealed class DamageHandler(Lane lane)
 {
     private readonly List<Case> _cases = [];
 
     /// <summary>
-    /// What an operator has dealt with: a report that is repeated because our answer was late or lost does not bring it
-    /// back. After a start it may, once: said twice rather than never.
+    /// The damage that an operator has forgotten. A report that is repeated after a late or lost acknowledgement does
+    /// not bring it back. After a restart it may come back once, because a duplicate report is better than a lost one.
     /// </summary>
     private readonly MostRecent<(AtomicActionId, NodeName, BranchId)> _forgotten = new(Limits.ForgottenDamagesMax);
 
     internal IEnumerable<LogDamage> All => _cases.Select(c => c.Record);
 
-    /// <summary>Each with the time since when it is known, by the host's clock.</summary>
+    /// <summary>Each damage record, with the time since when it is known, by the host's clock.</summary>
     internal IEnumerable<(LogDamage Record, long SinceMs)> Kept => _cases.Select(c => (c.Record, c.SinceMs));
 
     internal LogDamage? Find(AtomicActionId action, BranchId? branch) =>
         _cases.Find(c => c.Record.Action.Equals(action) && Equals(c.Record.Branch, branch))?.Record;
 
-    /// <summary>New damage: logged and forced; returns the position to wait for.</summary>
+    /// <summary>Logs new damage with a flush, and returns the log position to wait for.</summary>
     internal long Note(LogDamage record)
     {
         record = record with { TimeUs = Find(record.Action, record.Branch)?.TimeUs ?? lane.UtcUs };
@@ -38,14 +38,17 @@ internal sealed class DamageHandler(Lane lane)
         return noted;
     }
 
-    /// <summary>From the log, after a restart.</summary>
+    /// <summary>Restores damage from the log after a restart.</summary>
     internal void Recovered(LogDamage record)
     {
         lane.Counters.Damaged++;
         Put(record).Report(0);
     }
 
-    /// <summary>Reports that were not noted are repeated now: of one action or all, to one node or all.</summary>
+    /// <summary>
+    /// Repeats the unacknowledged reports now. The arguments limit that to one action or one node, unless they are
+    /// null.
+    /// </summary>
     internal void RetryNow(AtomicActionId? one, NodeName? node)
     {
         foreach (Case open in _cases.Where(c => (one is null || c.Record.Action.Equals(one))
@@ -55,7 +58,7 @@ internal sealed class DamageHandler(Lane lane)
         }
     }
 
-    /// <summary>A node speaks of damage, outside of any association.</summary>
+    /// <summary>Handles a node's message about damage, outside of any association.</summary>
     internal void Received(NodeName node, LinkMessage message)
     {
         switch (message)
@@ -78,7 +81,9 @@ internal sealed class DamageHandler(Lane lane)
         lane.Emit(new SendToNode(from, new DamageNoted(report.Action, report.Damage), noted));
     }
 
-    /// <summary>Damage against an action that is over: counted once; returns the position to wait for.</summary>
+    /// <summary>
+    /// Records damage of an action that has ended, and ignores a duplicate. Returns the log position to wait for.
+    /// </summary>
     internal long Reported(Damage damage, AtomicActionId action)
     {
         LogDamage? known = Find(action, null);
@@ -94,7 +99,7 @@ internal sealed class DamageHandler(Lane lane)
         return Note(new LogDamage(action, null, null, known?.Outcome ?? Outcome.RolledBack, damages, Reported: true));
     }
 
-    /// <summary>The superior's manager has noted it: it need not be told again.</summary>
+    /// <summary>The superior's manager has acknowledged the damage, so the report is not repeated.</summary>
     private void Noted(DamageNoted noted)
     {
         foreach (Case open in _cases.Where(c => !c.Record.Reported && c.Record.Action.Equals(noted.Action)).ToArray())
@@ -103,7 +108,7 @@ internal sealed class DamageHandler(Lane lane)
         }
     }
 
-    /// <summary>An operator has dealt with it: the end (SEM-4).</summary>
+    /// <summary>Forgets an action's damage on an operator's command (SEM-4).</summary>
     internal void Forget(SessionId session, ForgetDamage order)
     {
         Case[] cases = [.. _cases.Where(c => c.Record.Action.Equals(order.Action))];

@@ -4,22 +4,22 @@ using Ccr.Protocol.Messages;
 namespace Ccr.AtomicActions;
 
 /// <summary>
-/// What an operator decided for a branch in doubt, until the superior has said how it decided: another decision is
+/// An operator's decision for a branch in doubt, kept until the superior's decision arrives. If the two differ, that is
 /// damage (SEM-4).
 /// </summary>
 internal sealed class HeuristicDecision(Lane lane, Coordinator coordinator)
 {
     private string _by = "";
 
-    /// <summary>What was decided by hand; null for nothing.</summary>
+    /// <summary>The operator's decision, or null if there is none.</summary>
     internal Decision? Taken { get; private set; }
 
-    /// <summary>In a sentence, for the operator.</summary>
+    /// <summary>A description of the decision for the operator.</summary>
     internal string Note =>
         $"It was {(Taken == Decision.Commit ? "committed" : "rolled back")} here by hand, by {_by}; "
         + $"{coordinator.Up!.Node} has not said how it decided.";
 
-    /// <summary>An operator decides: recorded and forced before it is acted upon.</summary>
+    /// <summary>Handles an operator's decision. It is logged and flushed before it is carried out.</summary>
     internal void Resolve(SessionId session, Resolve order)
     {
         if (coordinator.Up is not { InDoubt: true } up || coordinator.Phase != ActionPhase.Ready)
@@ -47,10 +47,10 @@ internal sealed class HeuristicDecision(Lane lane, Coordinator coordinator)
             + "that is reported as heuristic damage."), noted);
     }
 
-    /// <summary>It stood beside log-ready: it is carried out again.</summary>
+    /// <summary>Carries out the decision again, because recovery has found its record next to log-ready.</summary>
     internal void Recovered(Heuristic record) => CarryOut(record.Decision, record.Operator, 0);
 
-    /// <summary>The superior has said how it decided. Did the operator decide otherwise, that is damage.</summary>
+    /// <summary>Called with the superior's decision. Records damage if the operator has decided differently.</summary>
     internal void Compare(Decision ordered)
     {
         if (Taken == ordered)

@@ -5,8 +5,9 @@ using Ccr.Protocol.Names;
 namespace Ccr.AtomicActions;
 
 /// <summary>
-/// Makes all callers in one transaction use the same replica of a service, so that they share its locks (SEM-11).
-/// Each caller proposes a replica. The proposal travels up to the root, which answers with the first one it has got.
+/// Makes all callers in one transaction use the same replica of a service, so that they share its locks (SEM-11). Each
+/// caller proposes a replica. The proposal travels up to the root, which responds with the first proposal that it has
+/// received.
 /// </summary>
 internal sealed class ReplicaAgreement(Lane lane, Coordinator coordinator)
 {
@@ -18,13 +19,13 @@ internal sealed class ReplicaAgreement(Lane lane, Coordinator coordinator)
     /// <param name="server">The service.</param>
     /// <param name="node">The replica that this node would pick.</param>
     /// <param name="failed">The replica that this node could not reach, or none.</param>
-    /// <param name="chosen">Gets the transaction's replica and its manager's address, at once or later.</param>
+    /// <param name="chosen">Called with the transaction's replica and its manager's address, at once or later.</param>
     internal void Propose(string server, NodeName node, NodeName failed, Action<NodeName, string> chosen) => Ask(
         new ReplicaData(
             0, 0, server, node, lane.Associations.AddressOf(node), lane.Self.Node, failed.IsNone ? null : failed),
         chosen);
 
-    /// <summary>Takes a proposal from a subordinate.</summary>
+    /// <summary>Handles a proposal from a subordinate.</summary>
     internal void Proposed(RemoteBranch from, Association association, ReplicaData proposal) => Ask(
         proposal,
         (node, address) =>
@@ -36,7 +37,7 @@ internal sealed class ReplicaAgreement(Lane lane, Coordinator coordinator)
             }
         });
 
-    /// <summary>Takes the superior's answer. A superior cannot direct a call to another application.</summary>
+    /// <summary>Handles the superior's response. A superior cannot direct a call to another application.</summary>
     internal void Answered(ReplicaData answer)
     {
         if (_waiting is not null && _waiting.Remove(answer.Reference, out var asked))
@@ -63,7 +64,8 @@ internal sealed class ReplicaAgreement(Lane lane, Coordinator coordinator)
     }
 
     /// <summary>
-    /// A replica that has failed is replaced only if no other caller was given it. That caller may have a branch there.
+    /// Chooses the replica at the root. A replica that has failed is replaced only if no other caller was given it,
+    /// because that caller may have a branch there.
     /// </summary>
     private ReplicaData Choose(ReplicaData proposal)
     {

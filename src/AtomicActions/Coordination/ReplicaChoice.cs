@@ -10,8 +10,8 @@ namespace Ccr.AtomicActions;
 internal static class ReplicaChoice
 {
     /// <param name="action">The transaction.</param>
-    /// <param name="replicas">At least one.</param>
-    /// <param name="failed">It is picked last.</param>
+    /// <param name="replicas">The replicas. There is at least one.</param>
+    /// <param name="failed">A replica that is picked only if there is no other.</param>
     internal static NodeName Of(AtomicActionId action, IReadOnlyList<NodeName> replicas, NodeName failed)
     {
         uint seed = action.Suffix.StableHash();

@@ -4,8 +4,8 @@ using Ccr.Protocol.Names;
 namespace Ccr.AtomicActions;
 
 /// <summary>What a lane knows about whether a transaction has ended in all its branches.</summary>
-/// <param name="Completion">Set if it began at this node, and has ended or is visible everywhere.</param>
-/// <param name="Superior">Set while it has a branch here that another node has begun.</param>
+/// <param name="Completion">Set if the transaction began at this node, and has ended or is visible everywhere.</param>
+/// <param name="Superior">Set while the transaction has a branch here that another node has begun.</param>
 internal readonly record struct ActionProgress(CompletionKind? Completion, NodeName? Superior)
 {
     /// <summary>A root keeps a commit until all branches have confirmed it, also through a restart.</summary>
@@ -18,7 +18,7 @@ internal readonly record struct ActionProgress(CompletionKind? Completion, NodeN
                 : new(null, live.Up?.Node);
         }
 
-        // The log is not read yet, or a later owner of it has begun the transaction.
+        // The log is not read yet, or a later owner of the log has begun the transaction.
         if (!action.Suffix.TryGetCounter(out uint epoch, out _) || epoch > lane.Self.Epoch)
         {
             return default;

@@ -3,8 +3,9 @@ using Ccr.Protocol.Names;
 namespace Ccr.AtomicActions;
 
 /// <summary>
-/// Waits between tries of recovery: doubling, with jitter (ccr-standard.md 7). The core has no random source, so
-/// the jitter comes from the action's name: two actions differ, two runs of one do not.
+/// The delays between attempts of recovery: doubling, with jitter (ccr-standard.md 7). The core has no random source,
+/// so the jitter comes from the action's name. Two actions get different delays, but two runs of one action get the
+/// same.
 /// </summary>
 internal sealed class RecoveryBackoff(AtomicActionId action, LaneOptions options)
 {
@@ -14,8 +15,8 @@ internal sealed class RecoveryBackoff(AtomicActionId action, LaneOptions options
 
     /// <summary>The next wait: between three quarters and five quarters of the doubled base.</summary>
     /// <param name="answered">
-    /// The peer answered "retry later": it is there, and may know more in a moment. Nothing else tells that it does, so
-    /// the waits stay short.
+    /// True if the peer responded "retry later". The peer is then alive, and may know more in a moment. It sends no
+    /// notification of that, so the delays stay short.
     /// </param>
     internal long NextMs(bool answered = false)
     {

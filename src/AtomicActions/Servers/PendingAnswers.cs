@@ -6,29 +6,33 @@ using Ccr.Protocol.Names;
 namespace Ccr.AtomicActions;
 
 /// <summary>
-/// What the Servers owe this lane: answers to rollbacks that were ordered and not waited for, and the end of a report
-/// of what they found. A Server that stays connected and pays nothing gets no new branches past a limit, and no more
-/// orders to roll back what it finds: so this is bounded (I12), and nothing that a late answer may tell of is
-/// forgotten (SEM-4).
+/// Tracks what the Servers owe this lane: responses to rollbacks that the lane did not wait for, and the end of their
+/// recovery reports. A Server that stays connected and sends neither reaches a limit. It then gets no new branches, and
+/// no more commands to roll back the branches that it finds. So this state is bounded (I12), and nothing is forgotten
+/// that a late response may refer to (SEM-4).
 /// </summary>
 internal sealed class PendingAnswers
 {
     private readonly Dictionary<SessionId, HashSet<(AtomicActionId, BranchId)>> _presumed = [];
 
-    /// <summary>What each Server that still reports has ended meanwhile.</summary>
+    /// <summary>
+    /// For each Server whose recovery report is incomplete, the branches that it has ended meanwhile.
+    /// </summary>
     private readonly Dictionary<(SessionId Session, string Server), HashSet<(AtomicActionId, BranchId)>> _reporting =
         [];
 
-    /// <summary>A Server has registered: it reports what it found.</summary>
+    /// <summary>Records that a Server has registered, and begins its recovery report.</summary>
     internal void Reports(LocalServer server) => _reporting[(server.Session, server.Server)] = [];
 
-    /// <summary>It has registered, and not yet reported all that it found.</summary>
+    /// <summary>True if the Server has registered, and has not completed its recovery report.</summary>
     internal bool IsReporting(LocalServer server) => _reporting.ContainsKey((server.Session, server.Server));
 
-    /// <summary>The Server has reported all that it found.</summary>
+    /// <summary>Records that the Server has completed its recovery report.</summary>
     internal void HasReported(SessionId session, string server) => _reporting.Remove((session, server));
 
-    /// <summary>A branch has ended: what a report that is under way says of it is older than that.</summary>
+    /// <summary>
+    /// Records that a branch has ended. An entry for that branch in an incomplete recovery report is then stale.
+    /// </summary>
     internal void Ended(SessionId session, Done done)
     {
         if (_reporting.TryGetValue((session, done.Server), out HashSet<(AtomicActionId, BranchId)>? early))
@@ -42,7 +46,7 @@ internal sealed class PendingAnswers
         _reporting.TryGetValue((server.Session, server.Server), out HashSet<(AtomicActionId, BranchId)>? early)
         && early.Contains((found.Action, found.Branch));
 
-    /// <summary>A Server was told to roll back, and its answer is not waited for.</summary>
+    /// <summary>Records a rollback command whose response the lane does not wait for.</summary>
     internal void Presumed(SessionId session, AtomicActionId action, BranchId branch)
     {
         if (!_presumed.TryGetValue(session, out HashSet<(AtomicActionId, BranchId)>? owed))
@@ -53,17 +57,17 @@ internal sealed class PendingAnswers
         owed.Add((action, branch));
     }
 
-    /// <summary>True when the answer was owed; it is no longer.</summary>
+    /// <summary>Records a Server's response. Returns true if that response was outstanding.</summary>
     internal bool Answered(SessionId session, Done done) =>
         _presumed.TryGetValue(session, out HashSet<(AtomicActionId, BranchId)>? owed)
         && owed.Remove((done.Action, done.Branch));
 
-    /// <summary>True when the Server was told to roll this branch back, and has not answered.</summary>
+    /// <summary>True if the Server got a command to roll this branch back, and has not responded.</summary>
     internal bool IsOwed(SessionId session, FoundBranch found) =>
         _presumed.TryGetValue(session, out HashSet<(AtomicActionId, BranchId)>? owed)
         && owed.Contains((found.Action, found.Branch));
 
-    /// <summary>Why the Server gets no new branch; null when it may.</summary>
+    /// <summary>Why the Server gets no new branch, or null if it may get one.</summary>
     internal Refusal? Objection(LocalServer server)
     {
         int owed = (_presumed.TryGetValue(server.Session, out HashSet<(AtomicActionId, BranchId)>? presumed)
@@ -76,7 +80,7 @@ internal sealed class PendingAnswers
             + "gets no new branches until it does: check what it is waiting for, or restart it.");
     }
 
-    /// <summary>The session is over: so is what was owed on it.</summary>
+    /// <summary>Forgets all that was outstanding on a session that has ended.</summary>
     internal void Drop(SessionId session)
     {
         _presumed.Remove(session);

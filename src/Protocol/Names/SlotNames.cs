@@ -9,10 +9,10 @@ namespace Ccr.Protocol.Names;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class SlotNames
 {
-    /// <summary>A node's name has 24 characters, and "-r999" follows.</summary>
+    /// <summary>A node's name has at most 24 characters, and the suffix "-r999" needs five of them.</summary>
     private const int SharedNameMax = 19;
 
-    /// <summary>What a shared store calls an application. Only the longest names change.</summary>
+    /// <summary>An application's name in a shared store. Only a name that is too long is shortened.</summary>
     public static string SharedNameOf(string application)
     {
         ArgumentNullException.ThrowIfNull(application);
@@ -21,7 +21,7 @@ public static class SlotNames
             : $"{application[..12]}-{StableHash.Of64(Encoding.UTF8.GetBytes(application)) & 0xFFFFFF:x6}";
     }
 
-    /// <summary>"shop" for both forms; null for any other name.</summary>
+    /// <summary>Returns "shop" for both "shop-1" and "shop-r1", and null for a name of any other form.</summary>
     public static string? ApplicationOf(NodeName node) => DashOf(node) is > 0 and int dash ? node.Value[..dash] : null;
 
     /// <summary>True for a slot of a shared store. Any replica of its application may own it next.</summary>

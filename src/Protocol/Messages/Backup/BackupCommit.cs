@@ -6,7 +6,7 @@ namespace Ccr.Protocol.Messages;
 
 /// <summary>
 /// A checkpoint that the backup commits without its manager: its journal record, the launch record if that has changed,
-/// all segments that it needs, and those of them that follow without a request.
+/// all segments that it needs, and the segments that are pushed without a request.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record BackupCommit(

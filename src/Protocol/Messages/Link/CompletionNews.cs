@@ -12,16 +12,16 @@ public enum CompletionKind
     /// <summary>Every branch has confirmed the commit.</summary>
     Committed,
 
-    /// <summary>It was rolled back.</summary>
+    /// <summary>The transaction was rolled back.</summary>
     RolledBack,
 
-    /// <summary>It has heuristic damage.</summary>
+    /// <summary>The transaction has heuristic damage.</summary>
     Damaged,
 
-    /// <summary>It has ended, and its root no longer knows how.</summary>
+    /// <summary>The transaction has ended, and its root no longer knows the outcome.</summary>
     Forgotten,
 
-    /// <summary>It has ended below a superior that does not report completions.</summary>
+    /// <summary>The transaction has ended below a superior that does not report completions.</summary>
     Unreported,
 }
 
@@ -48,7 +48,9 @@ public sealed record Completion(AtomicActionId Action, CompletionKind Kind) : IB
     }
 }
 
-/// <summary>Asks to be told when transactions have ended at their roots, or tells that.</summary>
+/// <summary>
+/// Requests a notification when transactions have ended at their roots, or carries such notifications.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CompletionNews(
     IReadOnlyList<AtomicActionId> Awaited, int Hops, IReadOnlyList<Completion> Completed) : LinkMessage

@@ -9,10 +9,10 @@ namespace Ccr.Protocol.Messages;
 /// From the subordinate: proposes the replica of a service for the transaction. From the superior: the root's choice.
 /// </summary>
 /// <param name="Association">The association.</param>
-/// <param name="Reference">The answer repeats it.</param>
+/// <param name="Reference">The response repeats this number.</param>
 /// <param name="Server">The service.</param>
 /// <param name="Node">The replica.</param>
-/// <param name="Address">Where its manager listens; empty if that is not known.</param>
+/// <param name="Address">The address of the replica's manager, or empty if it is unknown.</param>
 /// <param name="Caller">The node that calls the service.</param>
 /// <param name="Failed">An earlier choice that the caller could not reach, or null.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]

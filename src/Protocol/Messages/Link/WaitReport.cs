@@ -6,7 +6,7 @@ namespace Ccr.Protocol.Messages;
 
 /// <summary>One wait of a transaction, for a lock or for a connection.</summary>
 /// <param name="Transaction">The ID of the waiting transaction.</param>
-/// <param name="Place">Where it waits, for people.</param>
+/// <param name="Place">Where the transaction waits, for messages.</param>
 /// <param name="Wait">A random number. It identifies the waiting statement, or the full pool.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record WaitStep(string Transaction, string Place, long Wait) : IBerValue
@@ -30,7 +30,7 @@ public sealed record WaitStep(string Transaction, string Place, long Wait) : IBe
     }
 }
 
-/// <summary>Waits of which each is for the transaction of the one before (ADR 0029).</summary>
+/// <summary>A chain of waits. Each wait is for the transaction of the previous wait (ADR 0029).</summary>
 /// <param name="Steps">The waits. The first one is the chain's origin.</param>
 /// <param name="IsOfPool">True if the origin waits for a connection, and false if it waits for a lock.</param>
 /// <param name="Began">When the origin's transaction began, in UTC ticks. Its root sets this for a lock.</param>
@@ -68,9 +68,11 @@ public sealed record WaitChain(IReadOnlyList<WaitStep> Steps, bool IsOfPool, lon
     }
 }
 
-/// <summary>What one part of a transaction tells the others. It replaces the sender's earlier report.</summary>
+/// <summary>
+/// The report of one part of a transaction to the other parts. It replaces the sender's earlier report.
+/// </summary>
 /// <param name="Sender">A random number that identifies the part.</param>
-/// <param name="Chains">The chains that end with one of its waits.</param>
+/// <param name="Chains">The chains that end with one of the sender's waits.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record WaitReport(long Sender, IReadOnlyList<WaitChain> Chains) : IBerValue
 {
@@ -83,10 +85,10 @@ public sealed record WaitReport(long Sender, IReadOnlyList<WaitChain> Chains) : 
     /// <summary>The sender is queued for a connection, and asks whether another part holds one.</summary>
     public bool Asks { get; init; }
 
-    /// <summary>The answer to <see cref="Asks"/>: the sender holds a connection.</summary>
+    /// <summary>The response to <see cref="Asks"/>: the sender holds a connection.</summary>
     public bool Holds { get; init; }
 
-    /// <summary>The error of a victim. It is a proposal on its way to the root, and an order from the root.</summary>
+    /// <summary>The error of a victim. It is a proposal on its way to the root, and a command from the root.</summary>
     public string? Victim { get; init; }
 
     /// <summary>False for a report that its receiver must ignore.</summary>

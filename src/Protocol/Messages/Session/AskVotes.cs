@@ -6,7 +6,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>
-/// The Client is preparing its own branches, so other nodes can vote meanwhile. The manager does not answer, and
+/// The Client is preparing its own branches, so other nodes can vote meanwhile. The manager does not respond, and
 /// decides nothing before <see cref="TransClose"/> (SEM-9).
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]

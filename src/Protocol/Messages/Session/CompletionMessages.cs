@@ -26,7 +26,7 @@ public sealed record AskCompletion(long Reference, IReadOnlyList<AtomicActionId>
         new(reader.ReadNatural(C0), reader.ReadActions(C1), reader.ReadInt32(C2, 0, 5000));
 }
 
-/// <summary>Answers <see cref="AskCompletion"/> with the transactions that have ended.</summary>
+/// <summary>The response to <see cref="AskCompletion"/>, with the transactions that have ended.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Completions(long Reference, IReadOnlyList<Completion> Items) : SessionMessage, IReferenceMessage
 {

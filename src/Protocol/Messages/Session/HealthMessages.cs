@@ -11,17 +11,19 @@ public enum HealthLevel
     /// <summary>Nothing is wrong.</summary>
     Ok = 0,
 
-    /// <summary>It needs attention soon.</summary>
+    /// <summary>The problem needs attention soon.</summary>
     Warning = 1,
 
-    /// <summary>It needs an operator now.</summary>
+    /// <summary>The problem needs an operator now.</summary>
     Critical = 2,
 
     /// <summary>A check could not run.</summary>
     Unknown = 3,
 }
 
-/// <summary>An operator asks a manager what is wrong, or a manager asks a Server that has offered to answer.</summary>
+/// <summary>
+/// Requests a health report. An operator sends it to a manager, or a manager to a Server that has offered to respond.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AskHealth(long Reference) : SessionMessage, IReferenceMessage
 {
@@ -32,7 +34,9 @@ public sealed record AskHealth(long Reference) : SessionMessage, IReferenceMessa
     internal static AskHealth Read(ref BerReader reader) => new(reader.ReadNatural(C0));
 }
 
-/// <summary>Answers <see cref="AskHealth"/>. With reference 0, a Server announces that it stops on purpose.</summary>
+/// <summary>
+/// The response to <see cref="AskHealth"/>. With reference 0, a Server announces that it stops on purpose.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NodeHealth(
     long Reference, string Node, IReadOnlyList<HealthProblem> Problems, IReadOnlyList<HealthReading> Readings)
@@ -64,21 +68,25 @@ public sealed record NodeHealth(
 
 /// <summary>Something that is wrong.</summary>
 /// <param name="Kind">A stable name, such as "in-doubt". Later versions may add kinds.</param>
-/// <param name="Level">How serious it is.</param>
-/// <param name="Subject">The database, peer, directory or group that it concerns; empty for the node itself.</param>
+/// <param name="Level">How serious the problem is.</param>
+/// <param name="Subject">
+/// The database, peer, directory or group that the problem concerns; empty for the node itself.
+/// </param>
 /// <param name="Cause">What is wrong and why, for people.</param>
 /// <param name="Command">The first command to run; empty if there is none.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record HealthProblem(string Kind, HealthLevel Level, string Subject, string Cause, string Command)
     : IBerValue
 {
-    /// <summary>The node that has it. That differs from the report's node for a log that was taken over.</summary>
+    /// <summary>
+    /// The node that has the problem. It differs from the report's node for a log that was taken over.
+    /// </summary>
     public string Node { get; init; } = "";
 
-    /// <summary>How many transactions or branches have it.</summary>
+    /// <summary>How many transactions or branches have the problem.</summary>
     public long Count { get; init; } = 1;
 
-    /// <summary>How long it has lasted; -1 if that is unknown.</summary>
+    /// <summary>How long the problem has lasted, or -1 if that is unknown.</summary>
     public long AgeMs { get; init; } = -1;
 
     /// <inheritdoc/>

@@ -6,8 +6,8 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>
-/// An operator makes a node reject new transactions, or accept them again. The manager passes it on, with reference 0,
-/// to Clients that have asked for that.
+/// An operator makes a node reject new transactions, or accept them again. The manager forwards the message, with
+/// reference 0, to Clients that have requested that.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record DrainNode(long Reference, bool Drains, string Operator) : SessionMessage, IReferenceMessage

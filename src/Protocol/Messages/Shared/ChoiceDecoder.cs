@@ -7,8 +7,8 @@ internal delegate T? AlternativeReader<T>(int alternative, ref BerReader fields)
     where T : class;
 
 /// <summary>
-/// Decodes an ASN.1 CHOICE of context-tagged alternatives. Every family of messages is one, and supplies only its
-/// table of alternatives.
+/// Decodes an ASN.1 CHOICE of context-tagged alternatives. Every family of messages is such a CHOICE, and supplies only
+/// its table of alternatives.
 /// </summary>
 internal static class ChoiceDecoder
 {
