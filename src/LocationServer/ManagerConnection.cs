@@ -46,13 +46,13 @@ internal sealed class ManagerConnection(
     {
         Session session = (Session)connection.Tag!;
         SessionMessage? message = SessionMessage.Decode(frame, out BerStatus status);
-        string? wrong = message is null
+        string? violation = message is null
             ? $"The frame is malformed ({status.Error} at byte {status.Position})."
             : Serve(session, message);
-        if (wrong is not null)
+        if (violation is not null)
         {
-            log.LocationSessionBroken(node, wrong);
-            connection.Close(wrong);
+            log.LocationSessionBroken(node, violation);
+            connection.Close(violation);
         }
     }
 
@@ -100,8 +100,8 @@ internal sealed class ManagerConnection(
             case RequestRefused refused:
                 log.LocationSessionRejected(refused.Refusal.Text);
                 return null;
-            case Locate asked:
-                _ = LocateAsync(session.Connection, asked);
+            case Locate request:
+                _ = LocateAsync(session.Connection, request);
                 return null;
             case Protocol.Messages.Peers known:
                 peers.Announced(known.Nodes);
@@ -111,13 +111,13 @@ internal sealed class ManagerConnection(
         }
     }
 
-    private async Task LocateAsync(FramedConnection connection, Locate asked)
+    private async Task LocateAsync(FramedConnection connection, Locate request)
     {
-        LocationAnswer answer = await lookUps.FindAsync(asked.Server, asked.Fresh).ConfigureAwait(false);
+        LocationAnswer answer = await lookUps.FindAsync(request.Server, request.Fresh).ConfigureAwait(false);
         LocatedAt? at = answer.Place is { } place
             ? new LocatedAt(place.Node, place.Kind, place.Incarnation, place.Addresses)
             : null;
-        connection.Send(new Located(asked.Reference, asked.Server, at, answer.Refusal));
+        connection.Send(new Located(request.Reference, request.Server, at, answer.Refusal));
         connection.Flush();
     }
 

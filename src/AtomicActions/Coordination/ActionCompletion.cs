@@ -59,9 +59,9 @@ internal sealed class ActionCompletion(Lane lane, Coordinator coordinator, Actio
         bool isAwaited = coordinator.DecidedAt == 0 || coordinator.ByHand.Taken is not null;
 
         // After the notice "visible" no caller waits for the confirmation, so the record joins the next flush.
-        bool isLate = isAwaited && damage == 0 && coordinator.AcceptsVisible && up.TryTellVisible();
-        long ended = damage > 0 ? damage : records.Forget(Outcome.Committed, forced: isAwaited && !isLate);
-        if (isLate)
+        bool joinsNextFlush = isAwaited && damage == 0 && coordinator.AcceptsVisible && up.TryTellVisible();
+        long ended = damage > 0 ? damage : records.Forget(Outcome.Committed, forced: isAwaited && !joinsNextFlush);
+        if (joinsNextFlush)
         {
             lane.LateForgetPosition = ended;
         }

@@ -109,17 +109,17 @@ internal sealed class DamageHandler(Lane lane)
     }
 
     /// <summary>Forgets an action's damage on an operator's command (SEM-4).</summary>
-    internal void Forget(SessionId session, ForgetDamage order)
+    internal void Forget(SessionId session, ForgetDamage command)
     {
-        Case[] cases = [.. _cases.Where(c => c.Record.Action.Equals(order.Action))];
+        Case[] cases = [.. _cases.Where(c => c.Record.Action.Equals(command.Action))];
         if (cases.Length == 0)
         {
-            lane.Refuse(session, order.Reference, RefusalCode.UnknownAction,
-                $"{order.Action} has no damage recorded here.");
+            lane.Refuse(session, command.Reference, RefusalCode.UnknownAction,
+                $"{command.Action} has no damage recorded here.");
             return;
         }
 
-        lane.Append(new OperatorNote(lane.UtcUs, order.Operator, $"forget {order.Action}"), forced: false);
+        lane.Append(new OperatorNote(lane.UtcUs, command.Operator, $"forget {command.Action}"), forced: false);
         long forgotten = 0;
         foreach (Case one in cases)
         {
@@ -127,18 +127,18 @@ internal sealed class DamageHandler(Lane lane)
             _cases.Remove(one);
             foreach (Damage damage in one.Record.Damages)
             {
-                _forgotten.Add((order.Action, damage.Node, damage.Branch));
+                _forgotten.Add((command.Action, damage.Node, damage.Branch));
             }
 
-            forgotten = lane.Append(new Forget(order.Action, one.Record.Branch, one.Record.Outcome), forced: true);
+            forgotten = lane.Append(new Forget(command.Action, one.Record.Branch, one.Record.Outcome), forced: true);
             if (one.Record is { Branch: null, Outcome: Outcome.Committed })
             {
-                forgotten = lane.Ended.KeepRecord(order.Action) ?? forgotten;
+                forgotten = lane.Ended.KeepRecord(command.Action) ?? forgotten;
             }
         }
 
-        lane.Reply(order.Action, session,
-            new Accomplished(order.Reference, $"The damage of {order.Action} is forgotten."), forgotten);
+        lane.Reply(command.Action, session,
+            new Accomplished(command.Reference, $"The damage of {command.Action} is forgotten."), forgotten);
     }
 
     private Case Put(LogDamage record)

@@ -20,11 +20,11 @@ internal sealed class HeuristicDecision(Lane lane, Coordinator coordinator)
         + $"{coordinator.Up!.Node} has not said how it decided.";
 
     /// <summary>Handles an operator's decision. It is logged and flushed before it is carried out.</summary>
-    internal void Resolve(SessionId session, Resolve order)
+    internal void Resolve(SessionId session, Resolve command)
     {
         if (coordinator.Up is not { InDoubt: true } up || coordinator.Phase != ActionPhase.Ready)
         {
-            lane.Refuse(session, order.Reference, RefusalCode.WrongState, coordinator.Phase == ActionPhase.Committing
+            lane.Refuse(session, command.Reference, RefusalCode.WrongState, coordinator.Phase == ActionPhase.Committing
                 ? $"{coordinator.Action} is decided: commit. It ends when every branch can be reached."
                 : $"{coordinator.Action} is not in doubt here: only a prepared branch can be resolved manually.");
             return;
@@ -32,18 +32,18 @@ internal sealed class HeuristicDecision(Lane lane, Coordinator coordinator)
 
         if (Taken is { } earlier)
         {
-            lane.Refuse(session, order.Reference, RefusalCode.WrongState,
+            lane.Refuse(session, command.Reference, RefusalCode.WrongState,
                 $"{coordinator.Action} was already resolved: {earlier}.");
             return;
         }
 
         up.Heuristic();
         long noted = lane.Append(
-            new Heuristic(coordinator.Action, up.Id, order.Decision, lane.UtcUs, order.Operator), forced: true);
-        lane.Trace(coordinator.Action, "operator", lane.SelfLabel, $"heuristic {order.Decision}", noted);
-        CarryOut(order.Decision, order.Operator, noted);
-        lane.Reply(coordinator.Action, session, new Accomplished(order.Reference,
-            $"{coordinator.Action} is resolved here manually: {order.Decision}. If its superior decides differently, "
+            new Heuristic(coordinator.Action, up.Id, command.Decision, lane.UtcUs, command.Operator), forced: true);
+        lane.Trace(coordinator.Action, "operator", lane.SelfLabel, $"heuristic {command.Decision}", noted);
+        CarryOut(command.Decision, command.Operator, noted);
+        lane.Reply(coordinator.Action, session, new Accomplished(command.Reference,
+            $"{coordinator.Action} is resolved here manually: {command.Decision}. If its superior decides differently, "
             + "that is reported as heuristic damage."), noted);
     }
 
@@ -51,9 +51,9 @@ internal sealed class HeuristicDecision(Lane lane, Coordinator coordinator)
     internal void Recovered(Heuristic record) => CarryOut(record.Decision, record.Operator, 0);
 
     /// <summary>Called with the superior's decision. Records damage if the operator has decided differently.</summary>
-    internal void Compare(Decision ordered)
+    internal void Compare(Decision bySuperior)
     {
-        if (Taken == ordered)
+        if (Taken == bySuperior)
         {
             return;
         }
@@ -63,7 +63,7 @@ internal sealed class HeuristicDecision(Lane lane, Coordinator coordinator)
             coordinator.Up!.Id,
             DamageKind.Mix,
             Taken == Decision.Commit ? DamageTaken.Committed : DamageTaken.RolledBack,
-            $"{_by} decided {Taken}; the superior {coordinator.Up.Node} decided {ordered}."));
+            $"{_by} decided {Taken}; the superior {coordinator.Up.Node} decided {bySuperior}."));
     }
 
     private void CarryOut(Decision decision, string by, long after)

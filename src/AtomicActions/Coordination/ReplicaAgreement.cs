@@ -12,7 +12,7 @@ namespace Ccr.AtomicActions;
 internal sealed class ReplicaAgreement(Lane lane, Coordinator coordinator)
 {
     private List<Choice>? _choices;
-    private Dictionary<long, (ReplicaData Proposal, Action<NodeName, string> Answer)>? _waiting;
+    private Dictionary<long, (ReplicaData Proposal, Action<NodeName, string> Respond)>? _waiting;
     private long _references;
 
     /// <summary>Proposes a replica for a call from this node.</summary>
@@ -20,13 +20,13 @@ internal sealed class ReplicaAgreement(Lane lane, Coordinator coordinator)
     /// <param name="node">The replica that this node would pick.</param>
     /// <param name="failed">The replica that this node could not reach, or none.</param>
     /// <param name="chosen">Called with the transaction's replica and its manager's address, at once or later.</param>
-    internal void Propose(string server, NodeName node, NodeName failed, Action<NodeName, string> chosen) => Ask(
+    internal void Propose(string server, NodeName node, NodeName failed, Action<NodeName, string> chosen) => Route(
         new ReplicaData(
             0, 0, server, node, lane.Associations.AddressOf(node), lane.Self.Node, failed.IsNone ? null : failed),
         chosen);
 
     /// <summary>Handles a proposal from a subordinate.</summary>
-    internal void Proposed(RemoteBranch from, Association association, ReplicaData proposal) => Ask(
+    internal void Proposed(RemoteBranch from, Association association, ReplicaData proposal) => Route(
         proposal,
         (node, address) =>
         {
@@ -40,17 +40,17 @@ internal sealed class ReplicaAgreement(Lane lane, Coordinator coordinator)
     /// <summary>Handles the superior's response. A superior cannot direct a call to another application.</summary>
     internal void Answered(ReplicaData answer)
     {
-        if (_waiting is not null && _waiting.Remove(answer.Reference, out var asked))
+        if (_waiting is not null && _waiting.Remove(answer.Reference, out var pending))
         {
-            ReplicaData chosen = IsOfOneService(answer, asked.Proposal) ? answer : asked.Proposal;
-            asked.Answer(chosen.Node, chosen.Address);
+            ReplicaData chosen = IsOfOneService(answer, pending.Proposal) ? answer : pending.Proposal;
+            pending.Respond(chosen.Node, chosen.Address);
         }
     }
 
     private static bool IsOfOneService(ReplicaData one, ReplicaData other) =>
         one.Server == other.Server && (one.Node == other.Node || SlotNames.AreOfOneApplication(one.Node, other.Node));
 
-    private void Ask(ReplicaData proposal, Action<NodeName, string> answer)
+    private void Route(ReplicaData proposal, Action<NodeName, string> answer)
     {
         if (coordinator is { RootChoosesReplicas: true, Up.WhileUndecided: { } association })
         {

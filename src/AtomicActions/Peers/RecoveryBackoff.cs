@@ -9,7 +9,7 @@ namespace Ccr.AtomicActions;
 /// </summary>
 internal sealed class RecoveryBackoff(AtomicActionId action, LaneOptions options)
 {
-    private const int AnsweredMsMax = 5_000;
+    private const int RespondedMsMax = 5_000;
 
     private int _tries;
 
@@ -21,7 +21,7 @@ internal sealed class RecoveryBackoff(AtomicActionId action, LaneOptions options
     internal long NextMs(bool answered = false)
     {
         long step = (long)options.RecoverBackoffMsMin << Math.Min(_tries, 16);
-        long most = answered ? Math.Min(AnsweredMsMax, options.RecoverBackoffMsMax) : options.RecoverBackoffMsMax;
+        long most = answered ? Math.Min(RespondedMsMax, options.RecoverBackoffMsMax) : options.RecoverBackoffMsMax;
         long baseMs = Math.Min(step, most);
         uint salt = action.Suffix.StableHash() + ((uint)++_tries * 2654435761u);
         return (baseMs * 3 / 4) + (salt % (uint)Math.Max(1, baseMs / 2));

@@ -48,7 +48,7 @@ internal sealed class ClusterLinks(IMembership slot, LaneSet lanes, TimeProvider
     }
 
     /// <summary>A deputy's certificate counts only for the start that the store has given to it (SEM-23).</summary>
-    public Refusal? Objection(ManagerIdentity peer, NodeName deputy)
+    public Refusal? FindRejection(ManagerIdentity peer, NodeName deputy)
     {
         if (_found.GetValueOrDefault(peer.Node) is { } found && found.Identity == peer && found.Holder == deputy.Value)
         {
@@ -92,9 +92,9 @@ internal sealed class ClusterLinks(IMembership slot, LaneSet lanes, TimeProvider
         lanes,
         (_, core) => core.Describe(null, held: false).Any(one => ReplacedLogs.Involves(one, node)
             && (one.Superior == node || one.Outcome is Outcome.Committed or Outcome.InDoubt)),
-        answers =>
+        results =>
         {
-            if (answers.Contains(true))
+            if (results.Contains(true))
             {
                 slot.AskForOwner(node);
             }

@@ -17,7 +17,7 @@ internal sealed class ReplacedLogs(LinkTable links, LaneSet lanes)
     private readonly ConcurrentDictionary<NodeName, bool> _inUse = [];
 
     /// <summary>Returns why a peer is rejected for now, or null if the peer table decides.</summary>
-    public Refusal? Objection(ManagerIdentity peer)
+    public Refusal? FindRejection(ManagerIdentity peer)
     {
         NodeName node = peer.Node;
         if (!ReplicaLinks.IsReplica(peer) || links.Book.Find(node)?.Identity is not { } known
@@ -36,9 +36,9 @@ internal sealed class ReplacedLogs(LinkTable links, LaneSet lanes)
                 + "log store, stop the replicas of the old one.");
         }
 
-        LaneQuery.Ask(lanes, (_, core) => core.Describe(null, held: false).Any(one => Involves(one, node)), answers =>
+        LaneQuery.Ask(lanes, (_, core) => core.Describe(null, held: false).Any(one => Involves(one, node)), results =>
         {
-            if (!(_inUse[node] = answers.Contains(true)))
+            if (!(_inUse[node] = results.Contains(true)))
             {
                 links.Forget(known, linksMade);
             }

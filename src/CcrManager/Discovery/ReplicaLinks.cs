@@ -38,8 +38,8 @@ internal sealed class ReplicaLinks : IDisposable
     private readonly Lock _lock = new();
     private readonly TimeProvider _time;
     private readonly long _startedMs;
-    private Dictionary<NodeName, (Announcement Slot, ManagerIdentity Teller)> _slots = [];
-    private Roster? _told;
+    private Dictionary<NodeName, (Announcement Slot, ManagerIdentity Announcer)> _slots = [];
+    private Roster? _sentRoster;
     private long _wantedAtMs;
 
     public ReplicaLinks(
@@ -89,8 +89,8 @@ internal sealed class ReplicaLinks : IDisposable
     /// Returns why a deputy, or a caller that got this node's address from a store, is rejected for now. Otherwise
     /// returns null.
     /// </summary>
-    public Refusal? ObjectionTo(Link link, LinkHelloFacts peer) =>
-        (link.Connection!.Peer?.Deputy is { } deputy ? Cluster!.Objection(peer.Identity, deputy) : null)
+    public Refusal? FindRejection(Link link, LinkHelloFacts peer) =>
+        (link.Connection!.Peer?.Deputy is { } deputy ? Cluster!.FindRejection(peer.Identity, deputy) : null)
         ?? (peer.Introducer is not { } introducer || IsOfThisStore(introducer, peer.Identity) ? null : new Refusal(
             RefusalCode.RetryLater,
             $"{peer.Identity.Node} has the address of {_links.Self.Node} from another log store, which may be a copy: "
@@ -113,9 +113,9 @@ internal sealed class ReplicaLinks : IDisposable
     {
         lock (_lock)
         {
-            if (!TellChanges() && _told is not null)
+            if (!SendRosterIfChanged() && _sentRoster is not null)
             {
-                link.Connection!.Send(WithLease(_told));
+                link.Connection!.Send(WithLease(_sentRoster));
             }
         }
     }
@@ -125,9 +125,9 @@ internal sealed class ReplicaLinks : IDisposable
     {
         lock (_lock)
         {
-            if (!TellChanges() && _told is { Services.Count: > 0 })
+            if (!SendRosterIfChanged() && _sentRoster is { Services.Count: > 0 })
             {
-                _links.Broadcast(WithLease(_told), except: null);
+                _links.Broadcast(WithLease(_sentRoster), except: null);
             }
         }
     }
@@ -168,7 +168,7 @@ internal sealed class ReplicaLinks : IDisposable
             Link[] linked = [.. _links.All.Where(link => link is { Phase: LinkPhase.Up, Roster: not null })];
             _slots = linked
                 .SelectMany(link => link.Roster!.Slots.Where(slot => IsSibling(link, slot))
-                    .Select(slot => (Slot: slot, Teller: link.Peer!)))
+                    .Select(slot => (Slot: slot, Announcer: link.Peer!)))
                 .GroupBy(one => one.Slot.Identity.Node)
                 .ToDictionary(slots => slots.Key, slots => slots.MaxBy(one => one.Slot.Identity.Epoch));
             Dictionary<string, ReplicasChanged> offers = Routes.Select((
@@ -197,16 +197,16 @@ internal sealed class ReplicaLinks : IDisposable
             Update();
         }
 
-        if (_told is { Services.Count: > 0 } && _links.All.Any(IsEarlierIntermediate))
+        if (_sentRoster is { Services.Count: > 0 } && _links.All.Any(IsEarlierIntermediate))
         {
             _options.Network!.NoteRouted();
         }
 
         NodeName[] wanted = _dialer.Wanted();
-        (Announcement Slot, ManagerIdentity Teller)[] toLink;
+        (Announcement Slot, ManagerIdentity Announcer)[] toLink;
         lock (_lock)
         {
-            TellChanges();
+            SendRosterIfChanged();
             toLink =
             [
                 .. _slots.Where(one => wanted.Contains(one.Key)
@@ -215,9 +215,9 @@ internal sealed class ReplicaLinks : IDisposable
             ];
         }
 
-        foreach ((Announcement slot, ManagerIdentity teller) in toLink)
+        foreach ((Announcement slot, ManagerIdentity announcer) in toLink)
         {
-            if (_links.Book.Find(teller.Node) is { } introducer)
+            if (_links.Book.Find(announcer.Node) is { } introducer)
             {
                 _dialer.Suggest(slot.Identity.Node, slot.Address, introducer);
             }
@@ -239,8 +239,8 @@ internal sealed class ReplicaLinks : IDisposable
 
     public void Dispose() => _stopping.Cancel(); // without a timer there is nothing to release
 
-    private static bool IsSibling(Link teller, Announcement slot) =>
-        IsReplica(slot.Identity) && SlotNames.AreOfOneApplication(teller.Peer!.Node, slot.Identity.Node);
+    private static bool IsSibling(Link announcer, Announcement slot) =>
+        IsReplica(slot.Identity) && SlotNames.AreOfOneApplication(announcer.Peer!.Node, slot.Identity.Node);
 
     /// <summary>
     /// True if a peer may offer a service. An authority may have issued certificates to any application, so the
@@ -307,7 +307,7 @@ internal sealed class ReplicaLinks : IDisposable
     /// <summary>
     /// Sends the roster on all links if it has changed, and returns true in that case. The caller holds the lock.
     /// </summary>
-    private bool TellChanges()
+    private bool SendRosterIfChanged()
     {
         Roster? roster = Own?.Current;
         if (roster is { Services.Count: > 0 } && _links.All.Any(link => link.Phase == LinkPhase.Up))
@@ -315,12 +315,12 @@ internal sealed class ReplicaLinks : IDisposable
             _options.Network!.NoteOffer();
         }
 
-        if (roster is null || roster == (_told ?? new Roster([], [])))
+        if (roster is null || roster == (_sentRoster ?? new Roster([], [])))
         {
             return false;
         }
 
-        _told = roster;
+        _sentRoster = roster;
         _links.Broadcast(WithLease(roster), except: null);
         return true;
     }

@@ -24,7 +24,7 @@ internal sealed class ServiceDiscovery(
     private readonly Lock _lock = new();
     private NodeName _introduced;
     private string? _failure;
-    private bool _isRunning, _isAskedAgain;
+    private bool _isRunning, _isRequestedAgain;
     private long _endedAtMs = long.MinValue / 2;
     private int _pauseMs;
 
@@ -63,7 +63,7 @@ internal sealed class ServiceDiscovery(
     {
         lock (_lock)
         {
-            _isAskedAgain |= isUrgent && _isRunning;
+            _isRequestedAgain |= isUrgent && _isRunning;
             if (!_isRunning && (isUrgent || network.Time.NowMs() - _endedAtMs >= _pauseMs))
             {
                 // Without the caller's context: the request must not carry its transaction.
@@ -88,8 +88,8 @@ internal sealed class ServiceDiscovery(
 
             lock (_lock)
             {
-                isOver = failure is null || !_isAskedAgain;
-                (_failure, _isAskedAgain, _isRunning) = (failure, false, !isOver);
+                isOver = failure is null || !_isRequestedAgain;
+                (_failure, _isRequestedAgain, _isRunning) = (failure, false, !isOver);
                 _pauseMs = failure is null ? RosterMs : Math.Clamp(_pauseMs * 2, PauseMsMin, PauseMsMax);
                 _endedAtMs = network.Time.NowMs();
             }
@@ -101,9 +101,9 @@ internal sealed class ServiceDiscovery(
         string text;
         try
         {
-            using Deadline late = new(TimeSpan.FromMilliseconds(RequestMs), network.Time, stopping);
-            late.Token.ThrowIfCancellationRequested();
-            text = await network.Discover(service, isUrgent, late.Token).ConfigureAwait(false);
+            using Deadline deadline = new(TimeSpan.FromMilliseconds(RequestMs), network.Time, stopping);
+            deadline.Token.ThrowIfCancellationRequested();
+            text = await network.Discover(service, isUrgent, deadline.Token).ConfigureAwait(false);
         }
         catch (Exception e)
         {

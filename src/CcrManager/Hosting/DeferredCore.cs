@@ -10,9 +10,9 @@ namespace Ccr.CcrManager;
 /// Holds back a lane's inputs until the manager may send messages. At the first input after that, it steps the core
 /// with all of them, in order.
 /// </summary>
-internal sealed class DeferredCore(ILaneCore core, Task maySpeak) : ILaneCore
+internal sealed class DeferredCore(ILaneCore core, Task maySend) : ILaneCore
 {
-    private readonly List<Input> _kept = [];
+    private readonly List<Input> _deferred = [];
 
     /// <inheritdoc/>
     public int Live => core.Live;
@@ -23,18 +23,18 @@ internal sealed class DeferredCore(ILaneCore core, Task maySpeak) : ILaneCore
     /// <inheritdoc/>
     public void Step(Input input, List<Output> batch)
     {
-        if (!maySpeak.IsCompleted)
+        if (!maySend.IsCompleted)
         {
-            _kept.Add(input);
+            _deferred.Add(input);
             return;
         }
 
-        foreach (Input kept in _kept)
+        foreach (Input kept in _deferred)
         {
             core.Step(kept, batch);
         }
 
-        _kept.Clear();
+        _deferred.Clear();
         core.Step(input, batch);
     }
 

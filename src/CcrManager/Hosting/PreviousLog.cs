@@ -13,9 +13,9 @@ internal static class PreviousLog
     /// </summary>
     public static uint FirstEpoch(NodeLayout layout, TimeProvider time)
     {
-        bool hasPast = File.Exists(layout.PeersFile)
+        bool hadEarlierLog = File.Exists(layout.PeersFile)
             || File.Exists(Path.Combine(layout.FilesStateDirectory, "manager")) // the file Server's last manager
             || Directory.EnumerateDirectories(layout.Root, Path.GetFileName(layout.LogDirectory) + ".old-*").Any();
-        return hasPast ? (uint)Math.Max(1, (time.GetUtcNow() - s_firstRelease).TotalMinutes) : 1;
+        return hadEarlierLog ? (uint)Math.Max(1, (time.GetUtcNow() - s_firstRelease).TotalMinutes) : 1;
     }
 }

@@ -6,7 +6,7 @@ namespace Ccr.CcrManager.Lanes;
 /// </summary>
 internal sealed class InputRate
 {
-    private static readonly TimeSpan s_time = TimeSpan.FromMilliseconds(ManagerLimits.FastPaceMs);
+    private static readonly TimeSpan s_window = TimeSpan.FromMilliseconds(ManagerLimits.FastPaceMs);
 
     private long _inputs;
     private DateTimeOffset _since;
@@ -23,10 +23,10 @@ internal sealed class InputRate
     public void Took(long inputs, DateTimeOffset now)
     {
         bool enough = inputs - _inputs >= ManagerLimits.FastPaceInputs;
-        bool late = now - _since > s_time;
-        if (enough || late)
+        bool hasExpired = now - _since > s_window;
+        if (enough || hasExpired)
         {
-            IsFast = enough && !late;
+            IsFast = enough && !hasExpired;
             (_inputs, _since) = (inputs, now);
         }
     }

@@ -44,8 +44,8 @@ internal sealed class CompletionRoutes(LinkTable links, LinkDialer dialer, ILogH
 
         Link[] all = [.. links.All.Where(link => link.Phase == LinkPhase.Up).DistinctBy(link => link.Peer!.Node)];
         Link[] siblings = Array.FindAll(all, link => SlotNames.AreOfOneApplication(link.Peer!.Node, root));
-        Link[] asked = siblings.Length > 0 ? siblings : all;
-        Link[] able = Array.FindAll(asked, link => link.ReportsCompletion);
+        Link[] candidates = siblings.Length > 0 ? siblings : all;
+        Link[] able = Array.FindAll(candidates, link => link.ReportsCompletion);
         bool isKnown = links.Book.Find(root) is not null;
         if (isKnown && links.Replicas?.Cluster is not null)
         {

@@ -14,24 +14,24 @@ namespace Ccr.CcrManager.Links;
 /// </summary>
 internal sealed class CompletionWatch(LaneSet lanes, CompletionRoutes routes, TimeProvider time)
 {
-    private const int QuestionsMax = 200_000, AskedAtOnceMax = 1_000;
+    private const int QueriesMax = 200_000, QueriesPerMessageMax = 1_000;
 
-    private static readonly TimeSpan Lasts = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan QueryLifetime = TimeSpan.FromSeconds(10);
 
     /// <summary>A query that is repeated within this time has come by another route, and is not forwarded.</summary>
     private static readonly TimeSpan RepeatPause = TimeSpan.FromMilliseconds(400);
 
-    private readonly ConcurrentDictionary<AtomicActionId, Question> _questions = [];
+    private readonly ConcurrentDictionary<AtomicActionId, Query> _queries = [];
     private readonly Lock _lock = new();
     private int _count;
 
     public async Task AnswerAsync(Session session, AskCompletion ask)
     {
-        Question[] asked = Ask(ask.Actions, null, 0);
-        await Task.WhenAll(asked.Select(one => one.Answer.Task))
+        Query[] queried = AddQueries(ask.Actions, null, 0);
+        await Task.WhenAll(queried.Select(one => one.Answer.Task))
             .WaitAsync(TimeSpan.FromMilliseconds(ask.WaitMs), time)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        Completion[] items = [.. asked.Select(one => one.Completion).OfType<Completion>()];
+        Completion[] items = [.. queried.Select(one => one.Completion).OfType<Completion>()];
         session.Send(new Completions(ask.Reference, items));
         Array.ForEach(items, one => Remove(one.Action));
     }
@@ -41,13 +41,13 @@ internal sealed class CompletionWatch(LaneSet lanes, CompletionRoutes routes, Ti
     /// </summary>
     public void Take(Link from, CompletionNews news)
     {
-        Ask(news.Awaited, from, news.Hops + 1);
+        AddQueries(news.Awaited, from, news.Hops + 1);
         foreach (Completion completion in news.Completed)
         {
             if (completion.Action.Owner.Node != routes.Self
-                && _questions.TryGetValue(completion.Action, out Question? asked))
+                && _queries.TryGetValue(completion.Action, out Query? queried))
             {
-                Complete(asked, completion.Kind);
+                Complete(queried, completion.Kind);
             }
         }
     }
@@ -55,17 +55,17 @@ internal sealed class CompletionWatch(LaneSet lanes, CompletionRoutes routes, Ti
     /// <summary>A transaction is about to leave its lane.</summary>
     public void Ended(AtomicActionId action)
     {
-        if (Volatile.Read(ref _count) > 0 && _questions.TryGetValue(action, out Question? question))
+        if (Volatile.Read(ref _count) > 0 && _queries.TryGetValue(action, out Query? query))
         {
-            lanes.Of(action).Post(new LaneJob(core => Examine(question, core.ProgressOf(action), hops: null)));
+            lanes.Of(action).Post(new LaneJob(core => Examine(query, core.ProgressOf(action), hops: null)));
         }
     }
 
     public void Tick()
     {
-        foreach ((AtomicActionId action, Question question) in _questions)
+        foreach ((AtomicActionId action, Query query) in _queries)
         {
-            if (time.GetElapsedTime(question.AskedAt) > Lasts)
+            if (time.GetElapsedTime(query.QueriedAt) > QueryLifetime)
             {
                 Remove(action);
             }
@@ -78,38 +78,38 @@ internal sealed class CompletionWatch(LaneSet lanes, CompletionRoutes routes, Ti
         link.Connection.Flush();
     }
 
-    private Question[] Ask(IEnumerable<AtomicActionId> actions, Link? from, int hops)
+    private Query[] AddQueries(IEnumerable<AtomicActionId> actions, Link? from, int hops)
     {
-        Question[] asked = [.. actions.Take(AskedAtOnceMax).Select(action => Add(action, from)).OfType<Question>()];
-        foreach (Question one in asked)
+        Query[] queried = [.. actions.Take(QueriesPerMessageMax).Select(action => Add(action, from)).OfType<Query>()];
+        foreach (Query one in queried)
         {
             lanes.Of(one.Action).Enqueue(new LaneJob(core => Examine(one, core.ProgressOf(one.Action), hops)));
         }
 
-        return asked;
+        return queried;
     }
 
     /// <summary>Adds or renews a query. Returns null if there are too many queries.</summary>
-    private Question? Add(AtomicActionId action, Link? from)
+    private Query? Add(AtomicActionId action, Link? from)
     {
         lock (_lock)
         {
-            if (!_questions.TryGetValue(action, out Question? question))
+            if (!_queries.TryGetValue(action, out Query? query))
             {
-                if (_count >= QuestionsMax)
+                if (_count >= QueriesMax)
                 {
                     return null;
                 }
 
                 _count++;
-                _questions[action] = question = new Question(action) { AskedAt = time.GetTimestamp() };
+                _queries[action] = query = new Query(action) { QueriedAt = time.GetTimestamp() };
             }
 
-            question.AskedAt = time.GetTimestamp();
-            question.IsOwn |= from is null;
-            question.Peers = from is null ? question.Peers
-                : [from, .. question.Peers.Where(link => link != from && link.Phase == LinkPhase.Up)];
-            return question;
+            query.QueriedAt = time.GetTimestamp();
+            query.IsOwn |= from is null;
+            query.Peers = from is null ? query.Peers
+                : [from, .. query.Peers.Where(link => link != from && link.Phase == LinkPhase.Up)];
+            return query;
         }
     }
 
@@ -117,19 +117,19 @@ internal sealed class CompletionWatch(LaneSet lanes, CompletionRoutes routes, Ti
     {
         lock (_lock)
         {
-            _count -= _questions.TryRemove(action, out _) ? 1 : 0;
+            _count -= _queries.TryRemove(action, out _) ? 1 : 0;
         }
     }
 
     /// <summary>
     /// Responds to a query, or forwards it unless <paramref name="hops"/> is null. It runs on the transaction's lane.
     /// </summary>
-    private void Examine(Question question, ActionProgress progress, int? hops)
+    private void Examine(Query query, ActionProgress progress, int? hops)
     {
-        AtomicActionId action = question.Action;
-        if ((question.Completion?.Kind ?? progress.Completion) is { } kind)
+        AtomicActionId action = query.Action;
+        if ((query.Completion?.Kind ?? progress.Completion) is { } kind)
         {
-            Complete(question, kind);
+            Complete(query, kind);
             return;
         }
 
@@ -139,48 +139,48 @@ internal sealed class CompletionWatch(LaneSet lanes, CompletionRoutes routes, Ti
         }
 
         bool isLive = progress.Superior is not null;
-        question.Superior ??= progress.Superior;
-        if (hops < Limits.TreeDepthMax && !question.IsUnreported
-            && (question.PassedAt is not { } last || time.GetElapsedTime(last) >= RepeatPause))
+        query.Superior ??= progress.Superior;
+        if (hops < Limits.TreeDepthMax && !query.IsUnreported
+            && (query.PassedAt is not { } last || time.GetElapsedTime(last) >= RepeatPause))
         {
             if (!isLive && routes.IsSettled(action))
             {
-                Complete(question, CompletionKind.Forgotten);
+                Complete(query, CompletionKind.Forgotten);
                 return;
             }
 
-            Link[]? next = routes.Towards(action.Owner.Node, question.Superior, question.IsOwn);
-            (question.PassedAt, question.IsUnreported) = (time.GetTimestamp(), next is null);
+            Link[]? next = routes.Towards(action.Owner.Node, query.Superior, query.IsOwn);
+            (query.PassedAt, query.IsUnreported) = (time.GetTimestamp(), next is null);
             Array.ForEach(next ?? [], link => Send(link, new CompletionNews([action], hops.Value, [])));
         }
 
-        if (question.IsUnreported && !isLive)
+        if (query.IsUnreported && !isLive)
         {
-            Complete(question, CompletionKind.Unreported);
+            Complete(query, CompletionKind.Unreported);
         }
     }
 
     /// <summary>
     /// Completes a query. Peers are notified first, because a program may exit as soon as its commit has returned.
     /// </summary>
-    private void Complete(Question question, CompletionKind kind)
+    private void Complete(Query query, CompletionKind kind)
     {
         Link[] peers;
         lock (_lock)
         {
-            question.Completion ??= new Completion(question.Action, kind);
-            (peers, question.Peers) = (question.Peers, []);
+            query.Completion ??= new Completion(query.Action, kind);
+            (peers, query.Peers) = (query.Peers, []);
         }
 
-        Array.ForEach(peers, link => Send(link, new CompletionNews([], 0, [question.Completion])));
-        question.Answer.TrySetResult();
-        if (!question.IsOwn)
+        Array.ForEach(peers, link => Send(link, new CompletionNews([], 0, [query.Completion])));
+        query.Answer.TrySetResult();
+        if (!query.IsOwn)
         {
-            Remove(question.Action); // a Client's query is kept, in case its wait has already ended
+            Remove(query.Action); // a Client's query is kept, in case its wait has already ended
         }
     }
 
-    private sealed class Question(AtomicActionId action)
+    private sealed class Query(AtomicActionId action)
     {
         public AtomicActionId Action => action;
 
@@ -202,7 +202,7 @@ internal sealed class CompletionWatch(LaneSet lanes, CompletionRoutes routes, Ti
 
         public NodeName? Superior { get; set; }
 
-        public long AskedAt { get; set; }
+        public long QueriedAt { get; set; }
 
         public long? PassedAt { get; set; }
     }

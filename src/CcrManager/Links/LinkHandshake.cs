@@ -17,7 +17,7 @@ internal sealed class LinkHandshake(
     ILogger logger)
 {
     private readonly RareWords _refused = new(line => ManagerLog.LinkRejected(logger, line), time);
-    private readonly RareWords _refusedUs = new(line => ManagerLog.LinkRejectedByPeer(logger, line), time);
+    private readonly RareWords _refusedByPeer = new(line => ManagerLog.LinkRejectedByPeer(logger, line), time);
 
     /// <summary>Sends the hello on a link that this node has opened.</summary>
     public void Open(Link link)
@@ -69,7 +69,7 @@ internal sealed class LinkHandshake(
     /// <summary>Handles the peer's rejection, which comes at once or after this node's welcome.</summary>
     public void IsRefused(Link link, Refusal why)
     {
-        _refusedUs.Say($"Refused by the other side: {link}. {why.Text}");
+        _refusedByPeer.Say($"Refused by the other side: {link}. {why.Text}");
         link.Greeted.TrySetResult(why);
         link.Connection!.Close(why.Text);
     }
@@ -86,7 +86,7 @@ internal sealed class LinkHandshake(
 
     private void TakeHello(Link link, LinkHelloFacts peer)
     {
-        if (!IsHeard(link, peer))
+        if (!VerifyPeer(link, peer))
         {
             return;
         }
@@ -137,7 +137,7 @@ internal sealed class LinkHandshake(
             return;
         }
 
-        if (IsHeard(link, peer) && Judge(link, peer) is { } news)
+        if (VerifyPeer(link, peer) && Judge(link, peer) is { } news)
         {
             if (peer.Known is not null)
             {
@@ -177,9 +177,9 @@ internal sealed class LinkHandshake(
     /// True if the peer's identity is verified, and the peer has seen no more of this node's log than exists. Otherwise
     /// the link is rejected.
     /// </summary>
-    private bool IsHeard(Link link, LinkHelloFacts peer)
+    private bool VerifyPeer(Link link, LinkHelloFacts peer)
     {
-        if (WhyNotHeard(link, peer) is { } refusal)
+        if (WhyNotVerified(link, peer) is { } refusal)
         {
             Refuse(link, refusal);
             return false;
@@ -189,7 +189,7 @@ internal sealed class LinkHandshake(
         return true;
     }
 
-    private Refusal? WhyNotHeard(Link link, LinkHelloFacts peer)
+    private Refusal? WhyNotVerified(Link link, LinkHelloFacts peer)
     {
         if (peer.Version != ManagerLimits.ProtocolVersion)
         {
@@ -210,14 +210,14 @@ internal sealed class LinkHandshake(
             ? new Refusal(
                 RefusalCode.NotPermitted,
                 $"A node that calls itself {peer.Identity.Node} presented the certificate of {proved.Node}.")
-            : table.Replicas?.ObjectionTo(link, peer) ?? log.Judge(peer.Known, peer.Identity.Node.Value);
+            : table.Replicas?.FindRejection(link, peer) ?? log.Judge(peer.Known, peer.Identity.Node.Value);
     }
 
     /// <summary>Records the peer, and returns what is new about it. Returns null if the peer was rejected.</summary>
     private PeerNews? Judge(Link link, LinkHelloFacts peer)
     {
-        PeerVerdict verdict = table.ReplacedLogs?.Objection(peer.Identity) is { } objection
-            ? new PeerVerdict(PeerNews.Known, objection)
+        PeerVerdict verdict = table.ReplacedLogs?.FindRejection(peer.Identity) is { } rejection
+            ? new PeerVerdict(PeerNews.Known, rejection)
             : table.Book.Note(peer.Announcement, firstHand: true);
         if (verdict.Refusal is { } refusal)
         {

@@ -14,9 +14,9 @@ namespace Ccr.CcrManager.Operator;
 internal sealed class Drain(SessionTable sessions, Action changed, TimeProvider time, ILogger logger) : IHealthSource
 {
     private readonly Lock _lock = new();
-    private volatile Order? _order;
+    private volatile DrainRequest? _request;
 
-    public bool IsOn => _order is not null;
+    public bool IsOn => _request is not null;
 
     public string Subject => "the drain";
 
@@ -26,7 +26,7 @@ internal sealed class Drain(SessionTable sessions, Action changed, TimeProvider 
         {
             if (order.Drains != IsOn)
             {
-                _order = order.Drains ? new Order(order.Operator, time.GetTimestamp()) : null;
+                _request = order.Drains ? new DrainRequest(order.Operator, time.GetTimestamp()) : null;
                 changed(); // first, so that a Client that connects meanwhile gets no lease
                 foreach (Session client in sessions.Clients.Where(one => one.Health is not null))
                 {
@@ -42,7 +42,7 @@ internal sealed class Drain(SessionTable sessions, Action changed, TimeProvider 
 
     public async Task CheckAsync(HealthFindings findings, CancellationToken cancellation)
     {
-        Order? order = _order;
+        DrainRequest? order = _request;
         findings.Read(ReadingNames.Draining, "", order is null ? 0 : 1);
         if (order is null)
         {
@@ -57,10 +57,10 @@ internal sealed class Drain(SessionTable sessions, Action changed, TimeProvider 
             AgeMs = (long)time.GetElapsedTime(order.At).TotalMilliseconds,
         });
         await Task.WhenAll(sessions.Clients.Where(one => one.HasLeased)
-            .Select(one => AskAsync(findings, one, cancellation))).ConfigureAwait(false);
+            .Select(one => QueryClientAsync(findings, one, cancellation))).ConfigureAwait(false);
     }
 
-    private static async Task AskAsync(HealthFindings findings, Session client, CancellationToken cancellation)
+    private static async Task QueryClientAsync(HealthFindings findings, Session client, CancellationToken cancellation)
     {
         try
         {
@@ -70,7 +70,7 @@ internal sealed class Drain(SessionTable sessions, Action changed, TimeProvider 
                     client.Program,
                     $"The application {client.Program} uses an older release, which cannot be drained. Stop it.");
             }
-            else if (await client.Health.AskAsync(cancellation).ConfigureAwait(false) is { } answer)
+            else if (await client.Health.QueryClientAsync(cancellation).ConfigureAwait(false) is { } answer)
             {
                 // A Client has no right to report anything else.
                 long open = answer.Readings.FirstOrDefault(one => one.Name == ReadingNames.OpenAtClients)?.Value ?? 0;
@@ -95,5 +95,5 @@ internal sealed class Drain(SessionTable sessions, Action changed, TimeProvider 
         }
     }
 
-    private sealed record Order(string Operator, long At);
+    private sealed record DrainRequest(string Operator, long At);
 }

@@ -12,14 +12,14 @@ internal static class FrameBudget
         where TItem : IBerValue
     {
         BerWriter writer = new();
-        int octets = 0;
+        int bytes = 0;
         int most = Math.Min(items.Count, Limits.ListItemsMax);
         for (int i = 0; i < most; i++)
         {
             writer.Reset();
             items[i].Write(writer, BerTag.Sequence);
-            octets += writer.Length;
-            if (octets > bytesMax)
+            bytes += writer.Length;
+            if (bytes > bytesMax)
             {
                 return Math.Max(1, i);
             }

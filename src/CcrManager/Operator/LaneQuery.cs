@@ -5,26 +5,27 @@ namespace Ccr.CcrManager.Operator;
 /// <summary>Runs a query on each lane's own thread, and continues when all lanes have returned their results.</summary>
 internal static class LaneQuery
 {
-    public static Task<TAnswer[]> AskAsync<TAnswer>(LaneSet lanes, Func<LaneHost, ILaneCore, TAnswer> ask)
+    public static Task<TResult[]> AskAsync<TResult>(LaneSet lanes, Func<LaneHost, ILaneCore, TResult> query)
     {
-        TaskCompletionSource<TAnswer[]> answered = new();
-        Ask(lanes, ask, answered.SetResult);
-        return answered.Task;
+        TaskCompletionSource<TResult[]> completed = new();
+        Ask(lanes, query, completed.SetResult);
+        return completed.Task;
     }
 
-    public static void Ask<TAnswer>(LaneSet lanes, Func<LaneHost, ILaneCore, TAnswer> ask, Action<TAnswer[]> answered)
+    public static void Ask<TResult>(
+        LaneSet lanes, Func<LaneHost, ILaneCore, TResult> query, Action<TResult[]> completed)
     {
-        TAnswer[] answers = new TAnswer[lanes.Count];
+        TResult[] results = new TResult[lanes.Count];
         int outstanding = lanes.Count;
         for (int i = 0; i < lanes.Count; i++)
         {
             int lane = i;
             lanes[lane].Enqueue(new LaneJob(core =>
             {
-                answers[lane] = ask(lanes[lane], core);
+                results[lane] = query(lanes[lane], core);
                 if (Interlocked.Decrement(ref outstanding) == 0)
                 {
-                    ThreadPool.UnsafeQueueUserWorkItem(_ => answered(answers), null);
+                    ThreadPool.UnsafeQueueUserWorkItem(_ => completed(results), null);
                 }
             }));
         }

@@ -12,7 +12,7 @@ namespace Ccr.CcrManager.Operator;
 internal sealed class TraceHandler(
     NodeName self, TraceStore store, Action<NodeName, LinkMessage> sendToNode, int timeoutMs, TimeProvider time)
 {
-    private sealed record Question(Session Session, AskTrace Asked, long Number)
+    private sealed record Query(Session Session, AskTrace Request, long Number)
     {
         public List<TraceEvent> Events { get; } = [];
 
@@ -25,14 +25,14 @@ internal sealed class TraceHandler(
         /// <summary>
         /// When the other nodes were queried. The timeout begins then, so this node's own trace is always waited for.
         /// </summary>
-        public long? OthersAskedAt { get; set; }
+        public long? OthersQueriedAt { get; set; }
     }
 
     private const string ManagerPrefix = WirePhrases.ManagerLabel;
 
     private readonly TraceReader _reader = new(store, time);
     private readonly Lock _lock = new();
-    private readonly Dictionary<long, Question> _questions = [];
+    private readonly Dictionary<long, Query> _queries = [];
     private long _lastNumber;
 
     /// <summary>
@@ -49,26 +49,26 @@ internal sealed class TraceHandler(
     });
 
     /// <summary>Handles an operator's query for the events of all nodes.</summary>
-    public void Ask(Session session, AskTrace asked)
+    public void Ask(Session session, AskTrace request)
     {
-        Question question = new(session, asked, Interlocked.Increment(ref _lastNumber));
+        Query query = new(session, request, Interlocked.Increment(ref _lastNumber));
         bool isTaken;
         lock (_lock)
         {
-            isTaken = _questions.Count < ManagerLimits.QuestionsMax;
+            isTaken = _queries.Count < ManagerLimits.QuestionsMax;
             if (isTaken)
             {
-                _questions.Add(question.Number, question);
-                question.Seen.Add(self);
-                question.Outstanding.Add(self);
+                _queries.Add(query.Number, query);
+                query.Seen.Add(self);
+                query.Outstanding.Add(self);
             }
         }
 
-        if (!isTaken || !_reader.TryAsk(asked.Action, events => Gathered(question, self, events)))
+        if (!isTaken || !_reader.TryAsk(request.Action, events => Gathered(query, self, events)))
         {
-            Remove(question);
+            Remove(query);
             session.Refuse(
-                asked.Reference, RefusalCode.Limit,
+                request.Reference, RefusalCode.Limit,
                 $"{ManagerLimits.QuestionsMax} traces are being collected, which is the limit: try again.");
         }
     }
@@ -76,15 +76,15 @@ internal sealed class TraceHandler(
     /// <summary>Handles a peer's response.</summary>
     public void Take(NodeName node, TraceReply reply)
     {
-        Question? question;
+        Query? query;
         lock (_lock)
         {
-            _questions.TryGetValue(reply.Reference, out question);
+            _queries.TryGetValue(reply.Reference, out query);
         }
 
-        if (question is not null)
+        if (query is not null)
         {
-            Gathered(question, node, reply.Events);
+            Gathered(query, node, reply.Events);
         }
     }
 
@@ -93,67 +93,67 @@ internal sealed class TraceHandler(
     /// </summary>
     public void Tick()
     {
-        List<Question> late;
+        List<Query> timedOut;
         lock (_lock)
         {
-            late = [.. _questions.Values.Where(one =>
-                one.OthersAskedAt is { } at && time.GetElapsedTime(at).TotalMilliseconds > timeoutMs)];
-            late.ForEach(one => _questions.Remove(one.Number));
+            timedOut = [.. _queries.Values.Where(one =>
+                one.OthersQueriedAt is { } at && time.GetElapsedTime(at).TotalMilliseconds > timeoutMs)];
+            timedOut.ForEach(one => _queries.Remove(one.Number));
         }
 
-        late.ForEach(Reply);
+        timedOut.ForEach(Reply);
     }
 
-    private void Remove(Question question)
+    private void Remove(Query query)
     {
         lock (_lock)
         {
-            _questions.Remove(question.Number);
+            _queries.Remove(query.Number);
         }
     }
 
-    /// <param name="question">The operator's query.</param>
+    /// <param name="query">The operator's query.</param>
     /// <param name="from">The node that has responded.</param>
     /// <param name="events">The events that the node has recorded, or null if they cannot be read.</param>
-    private void Gathered(Question question, NodeName from, IReadOnlyList<TraceEvent>? events)
+    private void Gathered(Query query, NodeName from, IReadOnlyList<TraceEvent>? events)
     {
-        List<NodeName> ask = [];
-        bool whole;
+        List<NodeName> toQuery = [];
+        bool isComplete;
         lock (_lock)
         {
-            if (!question.Outstanding.Remove(from) || !_questions.ContainsKey(question.Number))
+            if (!query.Outstanding.Remove(from) || !_queries.ContainsKey(query.Number))
             {
                 return;
             }
 
             if (events is null)
             {
-                question.Failed.Add(from);
+                query.Failed.Add(from);
             }
 
-            question.OthersAskedAt ??= time.GetTimestamp();
+            query.OthersQueriedAt ??= time.GetTimestamp();
             events ??= [];
-            question.Events.AddRange(events.Where(one => one.Action.Equals(question.Asked.Action)));
-            foreach (NodeName node in NodesOf(question.Asked.Action, events))
+            query.Events.AddRange(events.Where(one => one.Action.Equals(query.Request.Action)));
+            foreach (NodeName node in NodesOf(query.Request.Action, events))
             {
-                if (question.Seen.Count < ManagerLimits.QuestionsMax && question.Seen.Add(node))
+                if (query.Seen.Count < ManagerLimits.QuestionsMax && query.Seen.Add(node))
                 {
-                    question.Outstanding.Add(node);
-                    ask.Add(node);
+                    query.Outstanding.Add(node);
+                    toQuery.Add(node);
                 }
             }
 
-            whole = question.Outstanding.Count == 0 && _questions.Remove(question.Number);
+            isComplete = query.Outstanding.Count == 0 && _queries.Remove(query.Number);
         }
 
-        foreach (NodeName node in ask)
+        foreach (NodeName node in toQuery)
         {
-            sendToNode(node, new TraceRequest(question.Number, question.Asked.Action));
+            sendToNode(node, new TraceRequest(query.Number, query.Request.Action));
         }
 
-        if (whole)
+        if (isComplete)
         {
-            Reply(question);
+            Reply(query);
         }
     }
 
@@ -191,18 +191,18 @@ internal sealed class TraceHandler(
         return [.. events.Take(fitting), new TraceEvent(action, events[fitting].TimeUs, self, label, label, what)];
     }
 
-    private void Reply(Question question)
+    private void Reply(Query query)
     {
         TraceEvent[] events;
         NodeName[] missing;
         lock (_lock)
         {
-            events = [.. question.Events.OrderBy(one => one.TimeUs)];
-            missing = [.. question.Outstanding.Union(question.Failed)];
+            events = [.. query.Events.OrderBy(one => one.TimeUs)];
+            missing = [.. query.Outstanding.Union(query.Failed)];
         }
 
-        question.Session.Lists.Give(
-            question.Session, question.Asked.Reference, events,
+        query.Session.Lists.Give(
+            query.Session, query.Request.Reference, events,
             (reference, part, more) => new Trace(reference, part, missing) { More = more });
     }
 }

@@ -79,7 +79,7 @@ internal sealed partial class LocationHandler
     /// </summary>
     private bool IsSearching(LookUp lookUp) =>
         (_offers.ContainsKey(lookUp.Server) || Replicas?.DiscoveryOf(lookUp.Server) is { IsSearching: true })
-        && time.GetElapsedTime(lookUp.AskedAt).TotalMilliseconds < options.BeginTimeoutMs * 0.9;
+        && time.GetElapsedTime(lookUp.RequestedAt).TotalMilliseconds < options.BeginTimeoutMs * 0.9;
 
     private void EndUnlessSearching(LookUp lookUp, ServerLocated answer)
     {

@@ -13,7 +13,7 @@ namespace Ccr.CcrManager.Sessions;
 internal sealed partial class LocationHandler(
     NodeName self, ServerRegistry registry, CcrManagerOptions options, TimeProvider time)
 {
-    private sealed record LookUp(long Reference, string Server, bool Fresh, long AskedAt)
+    private sealed record LookUp(long Reference, string Server, bool Fresh, long RequestedAt)
     {
         public SortedSet<int> Lanes { get; } = [];
 
@@ -72,12 +72,12 @@ internal sealed partial class LocationHandler(
     /// Called when this node's Location Server has connected. It gets the list of peers before the waiting lookups,
     /// because a new Location Server knows no peer to query.
     /// </summary>
-    public void LocationUp(Session session, Action tellPeers)
+    public void LocationUp(Session session, Action sendPeers)
     {
         lock (_lock)
         {
             _location = session;
-            tellPeers();
+            sendPeers();
             foreach (LookUp lookUp in _waiting.Values)
             {
                 session.Connection.Send(new Locate(lookUp.Reference, lookUp.Server, lookUp.Fresh));
@@ -94,7 +94,7 @@ internal sealed partial class LocationHandler(
         {
             if (_byReference.TryGetValue(located.Reference, out LookUp? lookUp) && lookUp.Server == located.Server)
             {
-                EndUnlessSearching(lookUp, Judged(located));
+                EndUnlessSearching(lookUp, ResultOf(located));
             }
         }
     }
@@ -140,7 +140,7 @@ internal sealed partial class LocationHandler(
         lock (_lock)
         {
             EndSearches();
-            foreach (LookUp lookUp in _waiting.Values.Where(IsLate).ToList())
+            foreach (LookUp lookUp in _waiting.Values.Where(HasTimedOut).ToList())
             {
                 bool here = registry.IsConnected(lookUp.Server);
                 End(lookUp, here
@@ -160,7 +160,7 @@ internal sealed partial class LocationHandler(
     /// (SEM-12). The Server may be at this node, because it registers with the manager first. Or a configured peer that
     /// was never reached may have it.
     /// </summary>
-    private ServerLocated Judged(Located located)
+    private ServerLocated ResultOf(Located located)
     {
         if (located.Refused is not { } refusal)
         {
@@ -203,8 +203,8 @@ internal sealed partial class LocationHandler(
             : refusal;
     }
 
-    private bool IsLate(LookUp lookUp) =>
-        time.GetElapsedTime(lookUp.AskedAt).TotalMilliseconds > options.LocateTimeoutMs && !IsSearching(lookUp);
+    private bool HasTimedOut(LookUp lookUp) =>
+        time.GetElapsedTime(lookUp.RequestedAt).TotalMilliseconds > options.LocateTimeoutMs && !IsSearching(lookUp);
 
     private void Begin(int lane, LocateServer wanted)
     {

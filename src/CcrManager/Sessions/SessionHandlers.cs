@@ -124,7 +124,7 @@ internal sealed class SessionHandlers
             session.Lists.Give(
                 session, orphans.Reference, orphans.Items,
                 (reference, part, more) => new Orphans(
-                    reference, part, reference == orphans.Reference ? FrameBudget(orphans.Notes) : [])
+                    reference, part, reference == orphans.Reference ? LimitNotes(orphans.Notes) : [])
                 {
                     More = more,
                     Unanswered = orphans.Unanswered,
@@ -137,7 +137,7 @@ internal sealed class SessionHandlers
     }
 
     /// <summary>Limits the notes, because they share a frame with the first part of the list.</summary>
-    private static IReadOnlyList<string> FrameBudget(IReadOnlyList<string> notes) => notes.Count <= NotesMax
+    private static IReadOnlyList<string> LimitNotes(IReadOnlyList<string> notes) => notes.Count <= NotesMax
         ? notes
         : [.. notes.Take(NotesMax), $"{notes.Count - NotesMax} more notes are omitted."];
 

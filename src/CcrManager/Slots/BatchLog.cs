@@ -47,7 +47,7 @@ internal sealed class BatchLog : IAtomicActionLog
     public const int BatchesPerSnapshot = 512;
 
     /// <summary>A snapshot is one statement, and MariaDB accepts 16 MiB by default.</summary>
-    private const int LiveOctetsMax = 4 << 20, BatchOctetsMax = 1 << 20;
+    private const int LiveBytesMax = 4 << 20, BatchBytesMax = 1 << 20;
     private const int RecordFormat = 2;
     private const int WriteWaitMs = 1_000;
 
@@ -58,7 +58,7 @@ internal sealed class BatchLog : IAtomicActionLog
     private readonly ArrayBufferWriter<byte> _batch = new();
     private readonly List<AtomicActionId> _commits = [];
     private List<LogContent> _recovered;
-    private long _sequence, _forced, _octets;
+    private long _sequence, _forced, _bytesSinceSnapshot;
     private int _batches;
     private bool _isOver;
 
@@ -85,10 +85,10 @@ internal sealed class BatchLog : IAtomicActionLog
 
     public IReadOnlyList<LogContent> Recovered => Interlocked.Exchange(ref _recovered, []);
 
-    public bool IsFull => _live.Octets > LiveOctetsMax;
+    public bool IsFull => _live.Octets > LiveBytesMax;
 
     /// <summary>The size of the live records, and the size at which the log is full. Any thread may read it.</summary>
-    public (long Bytes, long Limit) LiveSize => (_live.Octets, LiveOctetsMax);
+    public (long Bytes, long Limit) LiveSize => (_live.Octets, LiveBytesMax);
 
     public bool HasUnfinished => _live.HasTransactions;
 
@@ -123,7 +123,7 @@ internal sealed class BatchLog : IAtomicActionLog
                 _commits.Add(commit.Action);
             }
 
-            if (_batch.WrittenCount >= BatchOctetsMax)
+            if (_batch.WrittenCount >= BatchBytesMax)
             {
                 Force();
             }
@@ -141,7 +141,8 @@ internal sealed class BatchLog : IAtomicActionLog
             }
 
             // Never more than half of all that is written goes into snapshots.
-            if (_octets >= _live.Octets && (_batches >= BatchesPerSnapshot || _octets >= LiveOctetsMax))
+            if (_bytesSinceSnapshot >= _live.Octets
+                && (_batches >= BatchesPerSnapshot || _bytesSinceSnapshot >= LiveBytesMax))
             {
                 WriteSnapshot();
             }
@@ -214,29 +215,29 @@ internal sealed class BatchLog : IAtomicActionLog
 
     private void Write(bool replaces)
     {
-        BatchFate fate = BatchFate.Unknown;
+        BatchFate outcome = BatchFate.Unknown;
         try
         {
-            fate = _store.Write(_batch.WrittenMemory, replaces);
+            outcome = _store.Write(_batch.WrittenMemory, replaces);
         }
         finally
         {
-            if (fate != BatchFate.NeedsSnapshot)
+            if (outcome != BatchFate.NeedsSnapshot)
             {
-                Commits.Add(_commits, fate);
+                Commits.Add(_commits, outcome);
                 _commits.Clear();
-                _isOver = fate != BatchFate.Written;
+                _isOver = outcome != BatchFate.Written;
             }
         }
 
-        if (fate == BatchFate.NeedsSnapshot)
+        if (outcome == BatchFate.NeedsSnapshot)
         {
             WriteSnapshot();
             return;
         }
 
         ThrowIfOver();
-        (_batches, _octets) = replaces ? (0, 0) : (_batches + 1, _octets + _batch.WrittenCount);
+        (_batches, _bytesSinceSnapshot) = replaces ? (0, 0) : (_batches + 1, _bytesSinceSnapshot + _batch.WrittenCount);
         _batch.ResetWrittenCount();
         Volatile.Write(ref _forced, _sequence);
     }

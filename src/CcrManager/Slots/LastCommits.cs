@@ -19,17 +19,17 @@ internal sealed class LastCommits
     private bool _isClosed;
 
     /// <summary>Records what became of the batch that held these decisions.</summary>
-    public void Add(List<AtomicActionId> commits, BatchFate fate)
+    public void Add(List<AtomicActionId> commits, BatchFate outcome)
     {
         lock (_lock)
         {
             foreach (AtomicActionId action in commits)
             {
-                if (fate == BatchFate.Written)
+                if (outcome == BatchFate.Written)
                 {
                     _written.Enqueue(action);
                 }
-                else if (fate == BatchFate.Unknown)
+                else if (outcome == BatchFate.Unknown)
                 {
                     _unknown.Add(action);
                 }

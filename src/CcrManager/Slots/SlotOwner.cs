@@ -52,7 +52,7 @@ internal sealed class SlotOwner(TimeProvider time)
     /// The pause after which a young slot is checked before a transaction. No database is dropped and created again in
     /// less time, so a busy program never checks.
     /// </summary>
-    private static readonly TimeSpan Idle = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan IdleBeforeCheck = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan ChecksFirstFor = TimeSpan.FromMinutes(10);
 
     private readonly List<(ManagerIdentity Manager, LastCommits Commits)> _logs = [];
@@ -193,7 +193,8 @@ internal sealed class SlotOwner(TimeProvider time)
     public bool NeedsCheck(bool isTransaction) => _status.Failure is not null
         ? _isMissing || (isTransaction && _startedAt is null) // a store that has never responded may only be slow
         : State is not (SlotState.Running or SlotState.Unsure)
-            || (_store.MayBeDropped && (_wasEmptied || Since(_usedAt) > Idle) && Since(_startedAt) < ChecksFirstFor);
+            || (_store.MayBeDropped && (_wasEmptied || Since(_usedAt) > IdleBeforeCheck)
+                && Since(_startedAt) < ChecksFirstFor);
 
     /// <summary>Whether a transaction keeps waiting after that check, because a slot is likely to come.</summary>
     public bool IsSlotExpected(bool isAnswered) => _phase != SlotState.Stopping && (isAnswered

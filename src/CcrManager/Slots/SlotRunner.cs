@@ -44,11 +44,11 @@ internal sealed class SlotRunner(TimeProvider time) : IAsyncDisposable
     /// <inheritdoc cref="Client.IManagerHost.Outage"/>
     public CancellationToken Outage => _outage.Token;
 
-    public T Ask<T>(Func<SlotOwner, T> question)
+    public T Ask<T>(Func<SlotOwner, T> query)
     {
         lock (_lock)
         {
-            return question(_owner);
+            return query(_owner);
         }
     }
 
@@ -116,11 +116,11 @@ internal sealed class SlotRunner(TimeProvider time) : IAsyncDisposable
     }
 
     /// <summary>Stops all managers cleanly, and releases their slots.</summary>
-    public async Task StopAsync(CancellationToken hurry)
+    public async Task StopAsync(CancellationToken forceStop)
     {
         await StopClaimingAsync().ConfigureAwait(false);
         await Task.WhenAll(
-            _adoption?.StopAsync(hurry) ?? Task.CompletedTask, _own?.GiveUpAsync(hurry) ?? Task.CompletedTask)
+            _adoption?.StopAsync(forceStop) ?? Task.CompletedTask, _own?.GiveUpAsync(forceStop) ?? Task.CompletedTask)
             .ConfigureAwait(false);
         _own = null;
     }

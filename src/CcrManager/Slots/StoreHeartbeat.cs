@@ -17,7 +17,7 @@ internal abstract class StoreHeartbeat(TimeProvider time, TimeSpan interval, Tim
 {
     private readonly object _signal = new();
     private readonly TaskCompletionSource _first = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private TaskCompletionSource? _asked;
+    private TaskCompletionSource? _requestedCheck;
     private Task _running = Task.CompletedTask;
     private volatile StoreStatus _status = initial;
     private volatile bool _isClosing, _isStopping;
@@ -59,7 +59,7 @@ internal abstract class StoreHeartbeat(TimeProvider time, TimeSpan interval, Tim
         lock (_signal)
         {
             Monitor.Pulse(_signal);
-            return (_asked ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            return (_requestedCheck ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
         }
     }
 
@@ -107,20 +107,20 @@ internal abstract class StoreHeartbeat(TimeProvider time, TimeSpan interval, Tim
     {
         for (long dueMs = 0; !IsStopping;)
         {
-            TaskCompletionSource? asked;
+            TaskCompletionSource? requested;
             lock (_signal)
             {
-                _ = _asked is not null || Monitor.Wait(_signal, (int)Math.Max(0, dueMs - time.NowMs()));
-                (asked, _asked) = (_asked, null);
+                _ = _requestedCheck is not null || Monitor.Wait(_signal, (int)Math.Max(0, dueMs - time.NowMs()));
+                (requested, _requestedCheck) = (_requestedCheck, null);
             }
 
-            if (!IsStopping && (time.NowMs() >= dueMs || (asked is not null && !TryConfirm())))
+            if (!IsStopping && (time.NowMs() >= dueMs || (requested is not null && !TryConfirm())))
             {
                 Beat();
                 dueMs = time.NowMs() + (long)(Failure is null ? interval : retryPause).TotalMilliseconds;
             }
 
-            asked?.SetResult();
+            requested?.SetResult();
         }
 
         _first.TrySetResult();

@@ -10,14 +10,14 @@ namespace Ccr.Resources.Databases;
 /// </summary>
 internal sealed class BranchScanner(ConnectionPool pool, XaDialect dialect, TimeProvider time)
 {
-    private TaskCompletionSource<IReadOnlyList<PreparedBranch>>? _notBegun;
+    private TaskCompletionSource<IReadOnlyList<PreparedBranch>>? _pendingScan;
     private readonly BranchAges _ages = new();
 
     public async Task<IReadOnlyList<PreparedBranch>> ScanAsync(CancellationToken cancel)
     {
         TaskCompletionSource<IReadOnlyList<PreparedBranch>> own =
             new(TaskCreationOptions.RunContinuationsAsynchronously);
-        while (Interlocked.CompareExchange(ref _notBegun, own, null) is { } shared)
+        while (Interlocked.CompareExchange(ref _pendingScan, own, null) is { } shared)
         {
             await ((Task)shared.Task.WaitAsync(cancel)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancel.ThrowIfCancellationRequested();
@@ -30,12 +30,12 @@ internal sealed class BranchScanner(ConnectionPool pool, XaDialect dialect, Time
         Task<IReadOnlyList<PreparedBranch>> scan = pool.RepeatAsync(
             async connection =>
             {
-                _ = Interlocked.CompareExchange(ref _notBegun, null, own);
+                _ = Interlocked.CompareExchange(ref _pendingScan, null, own);
                 return _ages.Add(await dialect.ScanAsync(connection, cancel).ConfigureAwait(false), time.NowMs());
             },
             cancel);
         await ((Task)scan).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _ = Interlocked.CompareExchange(ref _notBegun, null, own);
+        _ = Interlocked.CompareExchange(ref _pendingScan, null, own);
         own.SetFromTask(scan);
         return await own.Task.ConfigureAwait(false);
     }

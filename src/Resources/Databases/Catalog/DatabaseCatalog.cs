@@ -11,7 +11,7 @@ namespace Ccr.Resources.Databases;
 /// </summary>
 internal sealed class DatabaseCatalog(DatabasesOptions options) : IAsyncDisposable
 {
-    private static readonly TimeSpan SilentTimeout = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan UnresponsiveTimeout = TimeSpan.FromMilliseconds(500);
 
     private readonly ConcurrentDictionary<DatabaseDefinition, SqlDatabase> _all = [];
     private readonly ConcurrentDictionary<string, SqlDatabase> _used = new(StringComparer.Ordinal);
@@ -62,16 +62,16 @@ internal sealed class DatabaseCatalog(DatabasesOptions options) : IAsyncDisposab
         string?[] errors = await Task.WhenAll(Definitions.Select(async one =>
         {
             // A tenant's connection may first have to wait for those of other tenants.
-            using Deadline late = new(
+            using Deadline deadline = new(
                 options.IsTenant(one.Name) ? 2 * DatabaseLimits.Patience : DatabaseLimits.ConnectTimeout, Time, cancel);
             try
             {
                 if (this[one].IsSilent)
                 {
-                    late.Restart(SilentTimeout);
+                    deadline.Restart(UnresponsiveTimeout);
                 }
 
-                await ask(this[one], late.Token).WaitAsync(late.Token).ConfigureAwait(false);
+                await ask(this[one], deadline.Token).WaitAsync(deadline.Token).ConfigureAwait(false);
                 return null;
             }
             catch (Exception e) when (!cancel.IsCancellationRequested)

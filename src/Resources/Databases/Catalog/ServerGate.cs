@@ -19,10 +19,10 @@ internal sealed class ServerGate(TimeProvider time)
     /// <exception cref="TimeoutException">All connections to the server stayed in use until the timeout.</exception>
     public async Task<SemaphoreLease> EnterAsync(CancellationToken cancel)
     {
-        using Deadline late = new(DatabaseLimits.Patience, time, cancel);
+        using Deadline deadline = new(DatabaseLimits.Patience, time, cancel);
         try
         {
-            return await _free.EnterAsync(late.Token).ConfigureAwait(false);
+            return await _free.EnterAsync(deadline.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {

@@ -101,7 +101,7 @@ internal sealed class TenantDirectory(IReadOnlyList<TenantFinder> finders, TimeP
     /// <summary>Finds the databases of a slot for recovery. False when a callback has failed.</summary>
     public async Task<bool> RecallAsync(IEnumerable<string> names)
     {
-        using Deadline late = new(DatabaseLimits.Patience, time);
+        using Deadline deadline = new(DatabaseLimits.Patience, time);
         Tuple<string, Exception>? failure = null;
         await Parallel.ForEachAsync(names, new ParallelOptions { MaxDegreeOfParallelism = CallsAtOnce }, RecallOneAsync)
             .ConfigureAwait(false);
@@ -117,7 +117,7 @@ internal sealed class TenantDirectory(IReadOnlyList<TenantFinder> finders, TimeP
         {
             try
             {
-                if (await FindAsync(name, late.Token).ConfigureAwait(false) is { } tenant)
+                if (await FindAsync(name, deadline.Token).ConfigureAwait(false) is { } tenant)
                 {
                     Watch(tenant.Definition);
                 }

@@ -54,13 +54,13 @@ internal sealed class DecisionCleanup(
     }
 
     /// <summary>Runs a query on a database. Returns null if the database was dropped.</summary>
-    private static async Task<T?> AskAsync<T>(
-        KnownDatabase known, Func<IDatabase, Task<T>> ask, CancellationToken cancel)
+    private static async Task<T?> QueryAsync<T>(
+        KnownDatabase known, Func<IDatabase, Task<T>> query, CancellationToken cancel)
         where T : class?
     {
         try
         {
-            return await ask(known.Database!).ConfigureAwait(false);
+            return await query(known.Database!).ConfigureAwait(false);
         }
         catch (Exception e) when (!cancel.IsCancellationRequested)
         {
@@ -78,7 +78,7 @@ internal sealed class DecisionCleanup(
     {
         KnownDatabase[] tables = [.. deciders.Where(one => one.Database?.Decisions is not null)];
         string?[] clocks = await Task.WhenAll(tables.Select(
-            one => AskAsync(one, database => database.Decisions!.ClockAsync(cancel), cancel))).ConfigureAwait(false);
+            one => QueryAsync(one, database => database.Decisions!.ClockAsync(cancel), cancel))).ConfigureAwait(false);
         _clocks.AddRange(tables.Zip(clocks).Where(one => one.Second is not null)
             .Select(one => (one.First.Database!.Decisions!, one.Second!)));
         IOException? unread = null;
@@ -106,7 +106,7 @@ internal sealed class DecisionCleanup(
         }
 
         IReadOnlyList<PreparedBranch>?[] scans = await Task.WhenAll(before.Select(
-            one => AskAsync(one, database => database.ScanDurablyAsync(cancel), cancel))).ConfigureAwait(false);
+            one => QueryAsync(one, database => database.ScanDurablyAsync(cancel), cancel))).ConfigureAwait(false);
         return await participants(cancel).ConfigureAwait(false) is { } after && !after.Except(before).Any()
             ? [.. scans.SelectMany(shown => shown ?? [])]
             : null;

@@ -39,7 +39,7 @@ internal sealed class StandaloneCleanup(SqlDatabase[] databases, NodeName applic
         foreach (DatabaseList list in await lists.ReadAsync(null, stop).ConfigureAwait(false))
         {
             DecisionCleanup cleanup = new(
-                list.LogHash, [new(decider.Database)], [], late => ListedAsync(lists, list.LogHash, late));
+                list.LogHash, [new(decider.Database)], [], deadline => ListedAsync(lists, list.LogHash, deadline));
             if (await cleanup.RunAsync(stop).ConfigureAwait(false) is not null)
             {
                 RepeatIf(true);
@@ -59,10 +59,10 @@ internal sealed class StandaloneCleanup(SqlDatabase[] databases, NodeName applic
             return null;
         }
 
-        using Deadline late = new(DatabaseLimits.Patience, time, cancel);
+        using Deadline deadline = new(DatabaseLimits.Patience, time, cancel);
         ConcurrentQueue<(SqlDatabase Database, ServerOrigin Place)> reached = [];
         Task all = Task.WhenAll(databases.Select(async one => reached.Enqueue(
-            (one, (await new StandaloneDecisions(one).ReadOriginAsync(late.Token).ConfigureAwait(false)).Place))));
+            (one, (await new StandaloneDecisions(one).ReadOriginAsync(deadline.Token).ConfigureAwait(false)).Place))));
         await all.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         RepeatIf(!all.IsCompletedSuccessfully);
         return listed.All(place => reached.Any(one => one.Place.IsSameAs(place)))

@@ -18,7 +18,7 @@ internal sealed class DecisionRows(string table, string inCatalog, string? colla
     /// <summary>Returns the actions among <paramref name="actions"/> that the database has committed.</summary>
     public async Task<IReadOnlyList<Guid>> CommittedAsync(
         DbConnection connection, IEnumerable<Guid> actions, CancellationToken cancel) =>
-        await IsThereAsync(connection, cancel).ConfigureAwait(false)
+        await TableExistsAsync(connection, cancel).ConfigureAwait(false)
             ? await Sql.RowsAsync(
                 connection,
                 $"SELECT concat(action, '') FROM {table} WHERE committed "
@@ -32,7 +32,7 @@ internal sealed class DecisionRows(string table, string inCatalog, string? colla
         // The epoch is bytes 7 to 9 of the key (AssistedName).
         const string Epoch = "concat(substr(concat(action, ''), 17, 2), substr(concat(action, ''), 20, 4))";
         string bytewise = collation is null ? "" : $" COLLATE {collation}";
-        return await IsThereAsync(connection, cancel).ConfigureAwait(false) && await HasCommitsAsync(
+        return await TableExistsAsync(connection, cancel).ConfigureAwait(false) && await HasCommitsAsync(
                 connection, AssistedName.HashOf(manager.Log), $"AND {Epoch}{bytewise} >= '{manager.Epoch:x6}' ", cancel)
                 .ConfigureAwait(false);
     }
@@ -48,7 +48,7 @@ internal sealed class DecisionRows(string table, string inCatalog, string? colla
             cancel).ConfigureAwait(false) is not null;
     }
 
-    private async Task<bool> IsThereAsync(DbConnection connection, CancellationToken cancel) =>
+    private async Task<bool> TableExistsAsync(DbConnection connection, CancellationToken cancel) =>
         await Sql.ScalarAsync(connection, $"SELECT 1 FROM information_schema.tables WHERE {inCatalog}", cancel)
             .ConfigureAwait(false) is not null;
 }

@@ -22,10 +22,10 @@ internal sealed class FailoverWatch(XaDialect dialect, TimeProvider time)
     /// </summary>
     private const int RecentMs = 5_000;
 
-    private readonly SemaphoreSlim _one = new(1);
+    private readonly SemaphoreSlim _readingLock = new(1);
     private readonly OidReservationWatch _oids = new();
     private volatile LosslessFailover[] _lossless = [];
-    private volatile Mark[] _marks = [];
+    private volatile Reading[] _readings = [];
     private volatile bool _hadStandby;
     private long _dueMs, _started;
     private int _isAdvised;
@@ -33,7 +33,7 @@ internal sealed class FailoverWatch(XaDialect dialect, TimeProvider time)
     /// <summary>
     /// The last reading, if the server has ever had a standby. A primary that was just promoted has no standby yet.
     /// </summary>
-    public ServerLook? Replicated => _hadStandby && _marks is [var last, ..] ? last.Look : null;
+    public ServerLook? Replicated => _hadStandby && _readings is [var last, ..] ? last.Look : null;
 
     public bool IsDue => time.NowMs() >= Volatile.Read(ref _dueMs);
 
@@ -58,34 +58,34 @@ internal sealed class FailoverWatch(XaDialect dialect, TimeProvider time)
     /// <summary>Returns the proof if the server has just failed over without a loss, and otherwise null.</summary>
     public async Task<string?> LookAsync(DbConnection connection, bool isDeclared, CancellationToken cancel)
     {
-        using SemaphoreLease turn = await _one.EnterAsync(cancel).ConfigureAwait(false);
+        using SemaphoreLease turn = await _readingLock.EnterAsync(cancel).ConfigureAwait(false);
         if (await UnlessRejectedAsync(connection, dialect.LookAsync(connection, cancel)).ConfigureAwait(false)
             is not { } now)
         {
             return null;
         }
 
-        string? proof = await ProofOfAsync(now, isDeclared, Ask).ConfigureAwait(false);
+        string? proof = await ProofOfAsync(now, isDeclared, QueryAsync).ConfigureAwait(false);
         if (proof is not null)
         {
-            _lossless = [.. _lossless, new(_marks[0].Look.Life.Timeline, now.Life.Timeline)];
+            _lossless = [.. _lossless, new(_readings[0].Look.Life.Timeline, now.Life.Timeline)];
         }
-        else if (_marks is [{ Look: var last }, ..]
+        else if (_readings is [{ Look: var last }, ..]
             && (last.System != now.System || last.Life.Timeline > now.Life.Timeline))
         {
             _lossless = []; // the timeline numbers will be reused
         }
 
         ServerState server = new(now.Started, now.IsSynchronous, false) { HasStandby = now.Standbys > 0 };
-        Note(now, _oids.Of(server));
+        RecordReading(now, _oids.Of(server));
         if (_oids.IsDue(server, now.Life.Timeline))
         {
-            _oids.Take(await Ask(OidReservation.Query).ConfigureAwait(false), now.Life.Timeline);
+            _oids.Take(await QueryAsync(OidReservation.Query).ConfigureAwait(false), now.Life.Timeline);
         }
 
         return proof;
 
-        async Task<string> Ask(string query) => await UnlessRejectedAsync(
+        async Task<string> QueryAsync(string query) => await UnlessRejectedAsync(
             connection, Sql.ScalarAsync(connection, query, cancel)).ConfigureAwait(false) as string ?? "";
     }
 
@@ -103,11 +103,11 @@ internal sealed class FailoverWatch(XaDialect dialect, TimeProvider time)
         }
     }
 
-    private async Task<string?> ProofOfAsync(ServerLook now, bool isDeclared, Func<string, Task<string>> ask)
+    private async Task<string?> ProofOfAsync(ServerLook now, bool isDeclared, Func<string, Task<string>> query)
     {
-        if (_marks is not [{ Look: var last }, ..] || last.System != now.System
+        if (_readings is not [{ Look: var last }, ..] || last.System != now.System
             || now.Life.Timeline <= last.Life.Timeline
-            || Array.Find(_marks, one => one.Look.Position <= now.Replayed) is not { } replayed)
+            || Array.Find(_readings, one => one.Look.Position <= now.Replayed) is not { } replayed)
         {
             return null;
         }
@@ -116,20 +116,20 @@ internal sealed class FailoverWatch(XaDialect dialect, TimeProvider time)
         bool wasSynchronous = last.IsSynchronous && isNext;
         return FailoverRule.ProofOf(wasSynchronous, isDeclared)
             ?? (isNext && replayed.Reserved is { } reserved && reserved.IsContinuedBy(
-                await ask(OidReservation.Query).ConfigureAwait(false), now.Started, now.Life.Timeline)
+                await query(OidReservation.Query).ConfigureAwait(false), now.Started, now.Life.Timeline)
                 ? FailoverRule.CleanShutdown
                 : null);
     }
 
-    private void Note(ServerLook now, OidReservation? reserved)
+    private void RecordReading(ServerLook now, OidReservation? reserved)
     {
-        Mark? last = _marks is [var one, ..] && one.Look.Life == now.Life ? one : null;
+        Reading? last = _readings is [var one, ..] && one.Look.Life == now.Life ? one : null;
 
         // A primary that has lost all its standbys confirms nothing more, as long as it waits for one.
         if (last is null || now is not { NamesStandbys: true, Standbys: 0 })
         {
-            Mark mark = new(now, reserved, time.NowMs());
-            _marks = mark.AtMs - last?.AtMs <= RecentMs ? [mark, last!] : [mark];
+            Reading mark = new(now, reserved, time.NowMs());
+            _readings = mark.AtMs - last?.AtMs <= RecentMs ? [mark, last!] : [mark];
         }
 
         _hadStandby |= now.Standbys > 0 || now.NamesStandbys;
@@ -140,5 +140,5 @@ internal sealed class FailoverWatch(XaDialect dialect, TimeProvider time)
     /// One reading of the server. The reservation is older than the reading, so a server that has replayed the
     /// reading's position has replayed the reservation.
     /// </summary>
-    private sealed record Mark(ServerLook Look, OidReservation? Reserved, long AtMs);
+    private sealed record Reading(ServerLook Look, OidReservation? Reserved, long AtMs);
 }

@@ -45,7 +45,7 @@ internal sealed class DatabaseHealth(DatabaseSet databases, WorkerParts parts, b
     /// </summary>
     public Task CheckAsync(HealthFindings findings, CancellationToken cancel) => Task.WhenAll(parts.Registry.All
         .Where(one => !isAdopted || !parts.Registry.IsUnused(one.Name))
-        .Where(one => one.Connection.Length > 0 || databases.Slot is not { IsFirstLook: true })
+        .Where(one => one.Connection.Length > 0 || databases.Slot is not { IsJustTaken: true })
         .Select(one => CheckAsync(findings, one.Name, cancel)));
 
     private async Task CheckAsync(HealthFindings findings, string name, CancellationToken cancel)

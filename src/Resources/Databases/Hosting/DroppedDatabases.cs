@@ -23,20 +23,20 @@ internal sealed class DroppedDatabases(DatabaseSet databases, WorkerParts parts)
     public async Task<bool> TryForgetAsync(DatabaseServer server, CancellationToken cancel)
     {
         string name = server.Definition.Name;
-        using Deadline enough = new(DatabaseLimits.ConnectTimeout, parts.Time, cancel);
+        using Deadline deadline = new(DatabaseLimits.ConnectTimeout, parts.Time, cancel);
         try
         {
             if (!parts.Options.AreOfProgram || parts.Options.Databases.ContainsKey(name) || databases.IsOfOtherNode
-                || !await IsMissingAsync(server, enough.Token).ConfigureAwait(false))
+                || !await IsMissingAsync(server, deadline.Token).ConfigureAwait(false))
             {
                 return false;
             }
 
-            await databases.Changing.WaitAsync(enough.Token).ConfigureAwait(false);
+            await databases.Changing.WaitAsync(deadline.Token).ConfigureAwait(false);
             try
             {
                 return databases.Find(name) is not { } now
-                    || (now == server && await ForgetAsync(server, enough.Token).ConfigureAwait(false));
+                    || (now == server && await ForgetAsync(server, deadline.Token).ConfigureAwait(false));
             }
             finally
             {

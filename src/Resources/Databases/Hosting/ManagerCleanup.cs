@@ -14,7 +14,7 @@ internal sealed class ManagerCleanup(DatabaseSet databases, WorkerParts parts)
         "the deletion of old decisions", TimeSpan.FromMilliseconds(DatabaseLimits.SweepMs), parts.Time, parts.Logger);
 
     private readonly FailureLog _failures = new(why => DatabasesLog.DecisionsNotDeleted(parts.Logger, why));
-    private volatile bool _hasOneLeft;
+    private volatile bool _hasClientLeft;
     private long _dueMs = DatabaseLimits.SweepMs, _emptyUntilMs;
 
     private IEnumerable<KnownDatabase> Participants =>
@@ -24,7 +24,7 @@ internal sealed class ManagerCleanup(DatabaseSet databases, WorkerParts parts)
 
     public void ClientLeft()
     {
-        _hasOneLeft = true;
+        _hasClientLeft = true;
         _job.Wake();
     }
 
@@ -64,9 +64,9 @@ internal sealed class ManagerCleanup(DatabaseSet databases, WorkerParts parts)
     {
         try
         {
-            if (_hasOneLeft)
+            if (_hasClientLeft)
             {
-                _hasOneLeft = false;
+                _hasClientLeft = false;
                 await ScanAllAsync(stop).ConfigureAwait(false);
             }
 

@@ -8,14 +8,14 @@ internal sealed class RecoveryWait(
     DatabaseSet databases, DatabaseRegistry registry, TimeProvider time, bool untilSettled)
 {
     /// <summary>Returns a message for each database in which prepared branches may be left.</summary>
-    public async Task<IReadOnlyList<string>> FinishAsync(Func<bool> isOver, CancellationToken enough)
+    public async Task<IReadOnlyList<string>> FinishAsync(Func<bool> isOver, CancellationToken timeout)
     {
         string?[] left = await Task.WhenAll(
-            databases.All.Select(one => FinishAsync(one.Definition.Name, isOver, enough))).ConfigureAwait(false);
+            databases.All.Select(one => FinishAsync(one.Definition.Name, isOver, timeout))).ConfigureAwait(false);
         return isOver() ? [] : [.. left.OfType<string>()];
     }
 
-    private async Task<string?> FinishAsync(string name, Func<bool> isOver, CancellationToken enough)
+    private async Task<string?> FinishAsync(string name, Func<bool> isOver, CancellationToken timeout)
     {
         string left = $"{name} does not answer.";
         Task<string?>? scan = null;
@@ -24,14 +24,14 @@ internal sealed class RecoveryWait(
         // longer responds.
         while (!isOver() && databases.Find(name) is { } server)
         {
-            if (enough.IsCancellationRequested)
+            if (timeout.IsCancellationRequested)
             {
                 return left;
             }
 
             scan = scanned == server ? scan! : server.Worker.ScanNowAsync(CancellationToken.None);
             scanned = server;
-            Task pause = Task.Delay(TimeSpan.FromMilliseconds(DatabaseLimits.OrdersGapMs), time, enough);
+            Task pause = Task.Delay(TimeSpan.FromMilliseconds(DatabaseLimits.OrdersGapMs), time, timeout);
             await Task.WhenAny(scan, pause).ConfigureAwait(false);
             if (server.Worker.Refused is not null)
             {
@@ -44,7 +44,7 @@ internal sealed class RecoveryWait(
                 {
                     // The worker has logged why. Nothing can be left in a database that this log has not used.
                     return registry.IsUnused(name)
-                        || await databases.Dropped.TryForgetAsync(server, enough).ConfigureAwait(false)
+                        || await databases.Dropped.TryForgetAsync(server, timeout).ConfigureAwait(false)
                         ? null
                         : $"{name}: {why}";
                 }

@@ -20,7 +20,7 @@ internal sealed class RegisteredTenants(
 
     /// <summary>When the list is full, a database has to be unused only for so long.</summary>
     private const int IdleMinMs = 1_000;
-    private const int LookMs = 5_000;
+    private const int CheckIntervalMs = 5_000;
 
     private readonly ConcurrentDictionary<string, long> _registeredAtMs = new(StringComparer.Ordinal);
     private readonly long _startedAtMs = parts.Time.NowMs();
@@ -35,7 +35,7 @@ internal sealed class RegisteredTenants(
             async stop =>
             {
                 bool isFirstRun = job.Interval == TimeSpan.Zero;
-                job.Interval = TimeSpan.FromMilliseconds(Math.Min(directory.KeptMs, LookMs));
+                job.Interval = TimeSpan.FromMilliseconds(Math.Min(directory.KeptMs, CheckIntervalMs));
                 await (isFirstRun ? Task.CompletedTask : ForgetUnusedAsync(directory.KeptMs, stop))
                     .ConfigureAwait(false);
 
@@ -78,24 +78,25 @@ internal sealed class RegisteredTenants(
     /// Checks that a tenant's database can be registered, and makes room for it. The caller holds
     /// <see cref="DatabaseSet.Changing"/>, and finally calls <see cref="Reopen"/>.
     /// </summary>
-    /// <param name="asked">The database that is about to be registered.</param>
+    /// <param name="requested">The database that is about to be registered.</param>
     /// <param name="unreachable">Why the database did not respond, or null.</param>
     /// <param name="cancel">Ends the wait.</param>
     /// <exception cref="CcrRefusedException">The database cannot be registered now.</exception>
-    public async Task AdmitAsync(DatabaseDefinition asked, string? unreachable, CancellationToken cancel)
+    public async Task AdmitAsync(DatabaseDefinition requested, string? unreachable, CancellationToken cancel)
     {
-        if (!directory.Has(asked.Name))
+        if (!directory.Has(requested.Name))
         {
             return;
         }
 
-        if (databases.Find(asked.Name) is { Definition: var old } served)
+        if (databases.Find(requested.Name) is { Definition: var old } served)
         {
-            bool hasMoved = old.Kind != asked.Kind
-                || !ProgramDatabases.HaveOneAddress(old, asked, parts.Options.Drivers[old.Kind]);
+            bool hasMoved = old.Kind != requested.Kind
+                || !ProgramDatabases.HaveOneAddress(old, requested, parts.Options.Drivers[old.Kind]);
             if (hasMoved && Close([served]).Length == 0)
             {
-                throw Later($"{asked.Name} has a new address, and transactions are still open at the old one.");
+                throw RetryLater(
+                    $"{requested.Name} has a new address, and transactions are still open at the old one.");
             }
 
             return;
@@ -105,7 +106,7 @@ internal sealed class RegisteredTenants(
         {
             // An unreachable database cannot be forgotten, so the tenants of one server that is down would fill the
             // list.
-            throw Later($"{asked.Name} cannot be reached: {Printable.Clause(unreachable)}.");
+            throw RetryLater($"{requested.Name} cannot be reached: {Printable.Clause(unreachable)}.");
         }
 
         foreach (DatabaseServer[] batch in Unused(IdleMinMs).Chunk(BatchMax).TakeWhile(_ => IsFull))
@@ -113,9 +114,9 @@ internal sealed class RegisteredTenants(
             await ForgetAsync(batch, cancel).ConfigureAwait(false);
         }
 
-        _registeredAtMs[asked.Name] = !IsFull ? parts.Time.NowMs() : throw Later(
+        _registeredAtMs[requested.Name] = !IsFull ? parts.Time.NowMs() : throw RetryLater(
             $"{DatabaseLimits.DatabasesMax} databases are in use, unfinished or unreachable, which is the limit for "
-            + $"one process. {asked.Name} can be used when one of them is idle.");
+            + $"one process. {requested.Name} can be used when one of them is idle.");
     }
 
     public void Reopen() => _closed = [];
@@ -133,7 +134,7 @@ internal sealed class RegisteredTenants(
 
     private bool IsFull => databases.All.Count >= DatabaseLimits.DatabasesMax;
 
-    private static CcrRefusedException Later(string why) => new(new Refusal(RefusalCode.RetryLater, why));
+    private static CcrRefusedException RetryLater(string why) => new(new Refusal(RefusalCode.RetryLater, why));
 
     /// <summary>Returns the idle tenants' Servers, the least recently used first.</summary>
     private DatabaseServer[] Unused(int idleMs) =>
@@ -165,20 +166,20 @@ internal sealed class RegisteredTenants(
 
     private async Task ForgetAsync(DatabaseServer[] batch, CancellationToken cancel)
     {
-        using Deadline late = new(DatabaseLimits.Patience, parts.Time, cancel);
+        using Deadline deadline = new(DatabaseLimits.Patience, parts.Time, cancel);
         string[] names;
         try
         {
             DatabaseServer[] closed = Close(batch);
             bool[] areClean =
-                await Task.WhenAll(closed.Select(one => IsCleanAsync(one, late.Token))).ConfigureAwait(false);
+                await Task.WhenAll(closed.Select(one => IsCleanAsync(one, deadline.Token))).ConfigureAwait(false);
             if (!areClean.Contains(true))
             {
                 return;
             }
 
             // After a restart, a commit record waits for each database that it names.
-            Func<string, bool> isNeeded = await log.FindNeededServersAsync(late.Token).ConfigureAwait(false);
+            Func<string, bool> isNeeded = await log.FindNeededServersAsync(deadline.Token).ConfigureAwait(false);
             names = [.. closed.Where((one, i) => areClean[i] && one.IsIdle && !isNeeded(one.Definition.Name))
                 .Select(one => one.Definition.Name)];
             if (names.Length == 0)
@@ -205,16 +206,16 @@ internal sealed class RegisteredTenants(
     /// <summary>True when a scan has shown no branch of this log, and no other database needs its decisions.</summary>
     private async Task<bool> IsCleanAsync(DatabaseServer server, CancellationToken cancel)
     {
-        using Deadline late = new(DatabaseLimits.ConnectTimeout, parts.Time, cancel);
+        using Deadline deadline = new(DatabaseLimits.ConnectTimeout, parts.Time, cancel);
         string name = server.Definition.Name;
         try
         {
             // MySQL lists the branches of its whole server. Those of running commits are gone a moment later.
-            string[] branches = await OwnBranchesAsync(server, late.Token).ConfigureAwait(false);
+            string[] branches = await OwnBranchesAsync(server, deadline.Token).ConfigureAwait(false);
             if (branches.Length > 0)
             {
-                await parts.Time.DelayAsync(DatabaseLimits.OrdersGapMs, late.Token).ConfigureAwait(false);
-                if (branches.Intersect(await OwnBranchesAsync(server, late.Token).ConfigureAwait(false)).Any())
+                await parts.Time.DelayAsync(DatabaseLimits.OrdersGapMs, deadline.Token).ConfigureAwait(false);
+                if (branches.Intersect(await OwnBranchesAsync(server, deadline.Token).ConfigureAwait(false)).Any())
                 {
                     server.Worker.LookSoon();
                     return false;
@@ -223,7 +224,8 @@ internal sealed class RegisteredTenants(
 
             if (!IsOnlyDecidedByLog(name))
             {
-                await new Dependents(databases, parts).RequireNoneAsync(server, null, late.Token).ConfigureAwait(false);
+                await new Dependents(databases, parts).RequireNoneAsync(server, null, deadline.Token)
+                    .ConfigureAwait(false);
             }
 
             return true;

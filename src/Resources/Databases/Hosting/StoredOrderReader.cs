@@ -12,7 +12,7 @@ internal sealed class StoredOrderReader(ManagerSurroundings manager, DatabaseSet
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
-    private StoredOrder? _answered;
+    private StoredOrder? _lastResponse;
     private bool _wasWaiting;
 
     public Task RunAsync(CancellationToken stop) =>
@@ -22,10 +22,10 @@ internal sealed class StoredOrderReader(ManagerSurroundings manager, DatabaseSet
     private async Task PollAsync(CancellationToken stop)
     {
         bool isWaiting = manager.Home.HasUnfinished || databases.All.Any(one => one.Worker.Ages.HasLasting);
-        (bool looks, _wasWaiting) = (_wasWaiting && isWaiting, isWaiting);
+        (bool shouldRead, _wasWaiting) = (_wasWaiting && isWaiting, isWaiting);
         try
         {
-            await (looks ? LookAsync(stop) : Task.CompletedTask).ConfigureAwait(false);
+            await (shouldRead ? ExecutePendingAsync(stop) : Task.CompletedTask).ConfigureAwait(false);
         }
         catch (IOException)
         {
@@ -40,7 +40,7 @@ internal sealed class StoredOrderReader(ManagerSurroundings manager, DatabaseSet
         call, stop, TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously,
         TaskScheduler.Default).WaitAsync(stop);
 
-    private async Task LookAsync(CancellationToken stop)
+    private async Task ExecutePendingAsync(CancellationToken stop)
     {
         byte[]? value = await InThreadAsync(
             () => manager.Home.ReadStateOf(manager.Identity.Node, StoredOrder.RequestName), stop).ConfigureAwait(false);
@@ -49,16 +49,16 @@ internal sealed class StoredOrderReader(ManagerSurroundings manager, DatabaseSet
             return;
         }
 
-        if (order.Reference != _answered?.Reference)
+        if (order.Reference != _lastResponse?.Reference)
         {
-            _answered = order with { Message = await ExecuteAsync(order, stop).ConfigureAwait(false) };
+            _lastResponse = order with { Message = await ExecuteAsync(order, stop).ConfigureAwait(false) };
         }
 
         // The state is written as a whole, which also removes the request.
         await InThreadAsync(
             () =>
             {
-                manager.Home.Write(StoredOrder.ResponseName, _answered.ToBytes());
+                manager.Home.Write(StoredOrder.ResponseName, _lastResponse.ToBytes());
                 return true;
             },
             stop).ConfigureAwait(false);

@@ -11,11 +11,11 @@ namespace Ccr.Resources.Databases;
 internal sealed class BatchReservation(SlotTable table, StoreSql sql)
 {
     /// <summary>A snapshot is old when it has lasted for this many writes.</summary>
-    private const int WritesPerLook = 128;
+    private const int WritesPerCheck = 128;
 
     private string? _query = sql.OldestSnapshot;
     private string _oldest = "";
-    private long _sinceLook, _batches, _next, _end, _lastFilled;
+    private long _writesSinceCheck, _batches, _next, _end, _lastFilled;
 
     /// <summary>The position of the next empty batch, or 0.</summary>
     public long Next => _next <= _end ? _next : 0;
@@ -26,13 +26,13 @@ internal sealed class BatchReservation(SlotTable table, StoreSql sql)
     public long LastFilled => Volatile.Read(ref _lastFilled);
 
     /// <summary>How many empty batches the next write appends. They last until the log is due for compaction.</summary>
-    public int CountToReserve(CancellationToken cancel) => _sinceLook >= WritesPerLook && HasOldSnapshot(cancel)
+    public int CountToReserve(CancellationToken cancel) => _writesSinceCheck >= WritesPerCheck && HasOldSnapshot(cancel)
         ? BatchLog.BatchesPerSnapshot - 1 - (int)(_batches % BatchLog.BatchesPerSnapshot)
         : 0;
 
     public void Written(BatchWrite write)
     {
-        (_sinceLook, _batches) = (_sinceLook + 1, write.Snapshot is null ? _batches + 1 : 0);
+        (_writesSinceCheck, _batches) = (_writesSinceCheck + 1, write.Snapshot is null ? _batches + 1 : 0);
         (_next, _end) = (write.At + 1, write.To);
         Volatile.Write(ref _lastFilled, write.Fills);
     }
@@ -47,10 +47,10 @@ internal sealed class BatchReservation(SlotTable table, StoreSql sql)
     private bool HasOldSnapshot(CancellationToken cancel)
     {
         string before = _oldest;
-        (_sinceLook, _oldest) = (0, "");
+        (_writesSinceCheck, _oldest) = (0, "");
         try
         {
-            _oldest = _query is null ? "" : table.Ask(_query, isHeartbeat: false, cancel);
+            _oldest = _query is null ? "" : table.QueryText(_query, isHeartbeat: false, cancel);
         }
         catch (IOException e) when (e.InnerException is DbException && !TransientErrors.IsTransient(e))
         {

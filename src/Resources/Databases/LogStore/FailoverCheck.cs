@@ -13,7 +13,7 @@ namespace Ccr.Resources.Databases;
 internal sealed class FailoverCheck(SlotTable table, StoreSql sql, StoreReports reports)
 {
     private readonly OidReservationWatch _oids = new();
-    private volatile Look? _last;
+    private volatile Reading? _last;
     private volatile string[] _followed = [];
     private volatile LosslessFailover? _lossless;
     private long _timeline;
@@ -52,13 +52,13 @@ internal sealed class FailoverCheck(SlotTable table, StoreSql sql, StoreReports 
     /// <param name="rows">All rows, before the heartbeat.</param>
     /// <param name="own">The rows whose counters the heartbeat has raised.</param>
     /// <param name="cancel">Ends the wait.</param>
-    public void Saw(IReadOnlyList<SlotRow> rows, SlotRow[] own, CancellationToken cancel)
+    public void OnHeartbeat(IReadOnlyList<SlotRow> rows, SlotRow[] own, CancellationToken cancel)
     {
         (string origin, bool wasInterrupted) = (table.Origin, _wasInterrupted);
         _wasInterrupted = false;
         if (_last is { } last && !Fingerprint.AreSame(last.Origin, origin))
         {
-            long timeline = own.Length == 0 ? 0 : sql.TimelineOf(query => Ask(query, cancel));
+            long timeline = own.Length == 0 ? 0 : sql.TimelineOf(query => QueryText(query, cancel));
             if (last.Own.Any(old => own.Any(now => HasLastBeat(old, now))))
             {
                 string? proof = ProofOf(last, origin, timeline, wasInterrupted, cancel);
@@ -82,13 +82,13 @@ internal sealed class FailoverCheck(SlotTable table, StoreSql sql, StoreReports 
         }
         else if (own.Length > 0 && _last is not { Own: [_, ..] })
         {
-            Volatile.Write(ref _timeline, sql.TimelineOf(query => Ask(query, cancel)));
+            Volatile.Write(ref _timeline, sql.TimelineOf(query => QueryText(query, cancel)));
         }
 
-        _last = new Look(origin, table.Server.IsSynchronous, own) { Reserved = _oids.Of(table.Server) };
+        _last = new Reading(origin, table.Server.IsSynchronous, own) { Reserved = _oids.Of(table.Server) };
         if (_oids.IsDue(table.Server, Timeline))
         {
-            _oids.Take(Ask(OidReservation.Query, cancel), Timeline);
+            _oids.Take(QueryText(OidReservation.Query, cancel), Timeline);
         }
     }
 
@@ -102,31 +102,33 @@ internal sealed class FailoverCheck(SlotTable table, StoreSql sql, StoreReports 
     private static bool IsOf(SlotRow row, string origin) => row.IsUsable && Fingerprint.AreSame(row.Origin, origin)
         && row.Origin.All(c => char.IsAsciiHexDigit(c) || c == '-');
 
-    private string? ProofOf(Look last, string origin, long timeline, bool wasInterrupted, CancellationToken cancel) =>
+    private string? ProofOf(
+        Reading last, string origin, long timeline, bool wasInterrupted, CancellationToken cancel) =>
         FailoverRule.ProofOf(last.IsSynchronous, LosesNothing) is { } proof ? proof
         : table.ReadOrigin(isHeartbeat: true, cancel) != origin ? null // the two connections lead to two servers
         : !wasInterrupted && table.IsDirect && Fingerprint.HaveOneMachine(last.Origin, origin)
             ? "It is the same server, and only its tables were rebuilt"
-        : Timeline > 0 && FollowsShutdown(last, timeline, query => Ask(query, cancel)) ? FailoverRule.CleanShutdown
+        : Timeline > 0 && FollowsShutdown(last, timeline, query => QueryText(query, cancel))
+            ? FailoverRule.CleanShutdown
         : null;
 
     /// <summary>
     /// True if the new timeline directly follows a clean shutdown. A timeline in between may have had writes that are
     /// lost.
     /// </summary>
-    private bool FollowsShutdown(Look last, long timeline, Func<string, string> ask) =>
-        sql.FollowsShutdown(Timeline, ask)
+    private bool FollowsShutdown(Reading last, long timeline, Func<string, string> query) =>
+        sql.FollowsShutdown(Timeline, query)
         || (timeline == Timeline + 1 && last.Reserved is { } reserved
-            && reserved.IsContinuedBy(ask(OidReservation.Query), table.Server.Started, timeline));
+            && reserved.IsContinuedBy(query(OidReservation.Query), table.Server.Started, timeline));
 
     /// <summary>
     /// Returns "" if the server rejects the query. Such a server has no proof, and must not fail every heartbeat.
     /// </summary>
-    private string Ask(string query, CancellationToken cancel)
+    private string QueryText(string query, CancellationToken cancel)
     {
         try
         {
-            return table.Ask(query, isHeartbeat: true, cancel);
+            return table.QueryText(query, isHeartbeat: true, cancel);
         }
         catch (IOException e) when (e.InnerException is DbException && !TransientErrors.IsTransient(e))
         {
@@ -135,7 +137,7 @@ internal sealed class FailoverCheck(SlotTable table, StoreSql sql, StoreReports 
         }
     }
 
-    private sealed record Look(string Origin, bool IsSynchronous, SlotRow[] Own)
+    private sealed record Reading(string Origin, bool IsSynchronous, SlotRow[] Own)
     {
         /// <summary>
         /// The reservation from before this heartbeat. A server that has the heartbeat has also replayed the

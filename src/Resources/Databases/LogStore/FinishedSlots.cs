@@ -15,7 +15,7 @@ internal sealed class FinishedSlots(TimeProvider time)
     public const string StateName = "finished";
 
     private readonly ConcurrentDictionary<string, (string Version, ManagerIdentity Last)> _notes = [];
-    private readonly ConcurrentDictionary<string, (long First, long Last)> _asked = [];
+    private readonly ConcurrentDictionary<string, (long First, long Last)> _queries = [];
 
     /// <summary>If a peer keeps querying a slot for this long, the note is not enough for that peer.</summary>
     public TimeSpan AskLimit { get; set; } = TimeSpan.FromSeconds(10);
@@ -46,12 +46,12 @@ internal sealed class FinishedSlots(TimeProvider time)
     public void Asked(string node)
     {
         long now = time.GetTimestamp();
-        _asked.AddOrUpdate(node, (now, now), (_, before) => (IsRecent(before.Last) ? before.First : now, now));
+        _queries.AddOrUpdate(node, (now, now), (_, before) => (IsRecent(before.Last) ? before.First : now, now));
     }
 
     /// <summary>True if the slot has a note, and no peer keeps querying after it has received the note.</summary>
     public bool Suffices(SlotRow row) => _notes.GetValueOrDefault(row.Node).Version == row.Version
-        && !(_asked.TryGetValue(row.Node, out (long First, long Last) asked) && IsRecent(asked.Last)
+        && !(_queries.TryGetValue(row.Node, out (long First, long Last) asked) && IsRecent(asked.Last)
             && time.GetElapsedTime(asked.First, asked.Last) >= AskLimit);
 
     private bool IsRecent(long timestamp) => time.GetElapsedTime(timestamp) < AskLimit;

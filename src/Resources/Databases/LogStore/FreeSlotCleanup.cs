@@ -9,7 +9,7 @@ namespace Ccr.Resources.Databases;
 /// </summary>
 internal sealed class FreeSlotCleanup(SqlSlotStore store)
 {
-    private static readonly long LastsMs = (long)(DecisionTable.Kept.TotalMilliseconds * 1.5);
+    private static readonly long SweepForMs = (long)(DecisionTable.Kept.TotalMilliseconds * 1.5);
 
     private Dictionary<long, long> _freeSinceMs = [];
     private HashSet<long> _swept = [];
@@ -34,9 +34,9 @@ internal sealed class FreeSlotCleanup(SqlSlotStore store)
         {
             foreach (SlotRow row in due)
             {
-                using Deadline late = new(DatabaseLimits.Patience, store.Time, stop);
-                await CleanUpAsync(row, late.Token).ConfigureAwait(false);
-                _ = now - _freeSinceMs[row.Mark] > LastsMs && _swept.Add(row.Mark);
+                using Deadline deadline = new(DatabaseLimits.Patience, store.Time, stop);
+                await CleanUpAsync(row, deadline.Token).ConfigureAwait(false);
+                _ = now - _freeSinceMs[row.Mark] > SweepForMs && _swept.Add(row.Mark);
             }
         }
         catch (Exception) when (!stop.IsCancellationRequested)
@@ -56,7 +56,7 @@ internal sealed class FreeSlotCleanup(SqlSlotStore store)
         IEnumerable<KnownDatabase> all = catalog.Definitions.Select(one => new KnownDatabase(catalog[one]));
         DecisionCleanup cleanup = new(
             AssistedName.HashOf(row.Log), all, catalog.Options.OnePhase,
-            late => Task.FromResult<KnownDatabase[]?>(IsFree(row, late) ? [.. all] : null));
+            deadline => Task.FromResult<KnownDatabase[]?>(IsFree(row, deadline) ? [.. all] : null));
         if (await cleanup.RunAsync(cancel).ConfigureAwait(false) is { } shown
             && !shown.Any(one => StoreBranches.EpochOf(one, row.Log) is not null))
         {

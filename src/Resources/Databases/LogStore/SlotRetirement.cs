@@ -12,13 +12,13 @@ namespace Ccr.Resources.Databases;
 internal sealed class SlotRetirement(SqlSlotStore store, TimeProvider time)
 {
     /// <summary>After a failover, a living owner may need this long to reach the new server.</summary>
-    private static readonly TimeSpan OwnerPatience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan OwnerGracePeriod = TimeSpan.FromSeconds(15);
 
     private readonly ConcurrentDictionary<string, (string Version, long Since)> _finished = new(StringComparer.Ordinal);
 
     /// <summary>True while the slot was found finished, and its owner may still come back.</summary>
     public bool IsWaiting(SlotRow row) => _finished.GetValueOrDefault(row.Node) is var (version, since)
-        && version == row.Version && time.GetElapsedTime(since) < OwnerPatience;
+        && version == row.Version && time.GetElapsedTime(since) < OwnerGracePeriod;
 
     /// <summary>Frees the slot, now or at a later call. Returns false if something may be unfinished.</summary>
     /// <param name="row">A slot without a living owner.</param>

@@ -23,9 +23,9 @@ internal sealed class SlotTable(
     /// <summary>The server's state at the last heartbeat that read a row.</summary>
     public ServerState Server { get; private set; } = ServerState.Unknown;
 
-    private string Own => $"FROM {_sql.Slots} WHERE application = '{application}'";
+    private string FromOwnRows => $"FROM {_sql.Slots} WHERE application = '{application}'";
 
-    private string All => $"SELECT {SlotRow.Columns}, {_sql.HasSession} {Own}";
+    private string All => $"SELECT {SlotRow.Columns}, {_sql.HasSession} {FromOwnRows}";
 
     /// <summary>Reads <see cref="Origin"/> again.</summary>
     public string ReadOrigin(bool isHeartbeat, CancellationToken cancel) =>
@@ -35,8 +35,8 @@ internal sealed class SlotTable(
     public List<SlotRow> Beat(IReadOnlyList<(string Node, long Mark)> own, CancellationToken cancel)
     {
         string? state = _sql.ServerState;
-        string all = state is null ? All : $"SELECT {SlotRow.Columns}, {_sql.HasSession}, {state} {Own}";
-        string mine = string.Join(" OR ", own.Select(one => Is(one.Node, one.Mark)));
+        string all = state is null ? All : $"SELECT {SlotRow.Columns}, {_sql.HasSession}, {state} {FromOwnRows}";
+        string mine = string.Join(" OR ", own.Select(one => RowCondition(one.Node, one.Mark)));
         return _heartbeat.Run(
             own.Count == 0 ? all : _sql.Beat(all, $"({mine})"),
             row =>
@@ -49,7 +49,7 @@ internal sealed class SlotTable(
 
     /// <summary>Reads the marks of all rows on the heartbeat's connection, without a write.</summary>
     public List<long> Marks(CancellationToken cancel) =>
-        _heartbeat.Run($"SELECT mark {Own}", row => row.Number(0), cancel);
+        _heartbeat.Run($"SELECT mark {FromOwnRows}", row => row.Number(0), cancel);
 
     public List<SlotRow> List(CancellationToken cancel) => _writer.Run(All, SlotRow.Read, cancel);
 
@@ -90,28 +90,29 @@ internal sealed class SlotTable(
 
     /// <summary>Changes nothing but the beat. False when the row has another mark.</summary>
     public bool TryConfirm(string node, long mark, CancellationToken cancel) =>
-        Update($"mark = {mark}", Is(node, mark), cancel);
+        Update($"mark = {mark}", RowCondition(node, mark), cancel);
 
     /// <summary>
     /// Sets the slot's status. If <paramref name="state"/> is not null, it replaces the slot's state.
     /// </summary>
     public void Release(string node, long mark, string status, CancellationToken cancel, string? state = null) =>
         Update(
-            $"status = '{status}'" + (state is null ? "" : $", state = {StoreSql.StateParameter}"), Is(node, mark),
+            $"status = '{status}'" + (state is null ? "" : $", state = {StoreSql.StateParameter}"),
+            RowCondition(node, mark),
             cancel, state);
 
     /// <summary>Fences the owner and sets the status, unless the row has changed since it was read.</summary>
     public bool TryFence(SlotRow seen, string status, CancellationToken cancel) => Update(
         $"status = '{status}', epoch = {seen.Epoch + 1}, mark = {SlotRow.NewMark()}",
-        $"{Is(seen.Node, seen.Mark)} AND beat = {seen.Beat} AND position = {seen.Position}", cancel);
+        $"{RowCondition(seen.Node, seen.Mark)} AND beat = {seen.Beat} AND position = {seen.Position}", cancel);
 
     /// <summary>Runs a query, and returns the text of its first row.</summary>
-    public string Ask(string query, bool isHeartbeat, CancellationToken cancel) =>
+    public string QueryText(string query, bool isHeartbeat, CancellationToken cancel) =>
         (isHeartbeat ? _heartbeat : _writer).Run(query, row => row.Text(0), cancel).FirstOrDefault("");
 
     /// <summary>Keeps everybody from recovering a slot. False when the row has another mark.</summary>
     public bool TryDistrust(string node, long mark, string why, CancellationToken cancel) =>
-        Update($"origin = '{why}'", Is(node, mark), cancel);
+        Update($"origin = '{why}'", RowCondition(node, mark), cancel);
 
     /// <summary>
     /// Marks all slots as old copies, so that nobody recovers them. Living owners write their logs again.
@@ -125,7 +126,8 @@ internal sealed class SlotTable(
         // Of two values with one name, the first counts.
         string state = failover is null ? ""
             : $", state = concat('{SlotRow.TextOf([new(LosslessFailover.StateName, failover.Value)])} ', state)";
-        Update($"origin = '{origin}'{state}", $"{Is(row.Node, row.Mark)} AND origin = '{row.Origin}'", cancel);
+        Update(
+            $"origin = '{origin}'{state}", $"{RowCondition(row.Node, row.Mark)} AND origin = '{row.Origin}'", cancel);
     }
 
     /// <summary>Closes the connections. The next statement opens one again.</summary>
@@ -136,7 +138,7 @@ internal sealed class SlotTable(
         _writer.Dispose();
     }
 
-    private static string Is(string node, long mark) => $"(node = '{node}' AND mark = {mark})";
+    private static string RowCondition(string node, long mark) => $"(node = '{node}' AND mark = {mark})";
 
     private bool Update(string set, string where, CancellationToken cancel, string? state = null) =>
         _writer.Run(_sql.Update($"{set}, beat = beat + 1", where), row => row.Number(0), cancel, state) is [> 0];

@@ -23,12 +23,12 @@ internal sealed class SqlHeartbeat(StoreDatabases databases, SlotTable table, St
 
     private readonly ConcurrentDictionary<SqlSlot, bool> _held = [];
     private readonly CancellationTokenSource _stopping = new();
-    private volatile Suspicion _seen = Suspicion.AtStart;
+    private volatile FailureDetector _seen = FailureDetector.AtStart;
     private volatile bool _hasSeenNoOrphan;
-    private int _beats, _signs;
+    private int _beats, _oldCopyEvidenceCount;
 
     /// <summary>What the latest heartbeats have shown.</summary>
-    public Suspicion Seen => _seen;
+    public FailureDetector Seen => _seen;
 
     public FailoverCheck Failover { get; } = new(table, databases.StoreSql, reports);
 
@@ -36,7 +36,7 @@ internal sealed class SqlHeartbeat(StoreDatabases databases, SlotTable table, St
     public bool HasSeenNoOrphan => _hasSeenNoOrphan;
 
     /// <summary>True from evidence of an old copy until all slots are marked. Nothing may be taken meanwhile.</summary>
-    public bool HasPendingOldCopyMark => Volatile.Read(ref _signs) > 0;
+    public bool HasPendingOldCopyMark => Volatile.Read(ref _oldCopyEvidenceCount) > 0;
 
     public void Add(SqlSlot slot) => _held[slot] = true;
 
@@ -48,7 +48,7 @@ internal sealed class SqlHeartbeat(StoreDatabases databases, SlotTable table, St
     /// <param name="evidence">The text to report, or null to report nothing.</param>
     public void SawOldCopy(string? evidence)
     {
-        Interlocked.Increment(ref _signs);
+        Interlocked.Increment(ref _oldCopyEvidenceCount);
         Failover.Forget();
         if (evidence is not null)
         {
@@ -71,14 +71,14 @@ internal sealed class SqlHeartbeat(StoreDatabases databases, SlotTable table, St
     /// </summary>
     public bool MarkSlotsAsOldCopy(CancellationToken cancel)
     {
-        int signs = Volatile.Read(ref _signs);
-        if (signs > 0)
+        int evidenceCount = Volatile.Read(ref _oldCopyEvidenceCount);
+        if (evidenceCount > 0)
         {
             table.DistrustAll(cancel);
-            Interlocked.CompareExchange(ref _signs, 0, signs);
+            Interlocked.CompareExchange(ref _oldCopyEvidenceCount, 0, evidenceCount);
         }
 
-        return signs > 0;
+        return evidenceCount > 0;
     }
 
     public ValueTask DisposeAsync() => new(Task.WhenAll(StopAsync(), _stopping.CancelAsync()));
@@ -146,7 +146,7 @@ internal sealed class SqlHeartbeat(StoreDatabases databases, SlotTable table, St
     private StoreStatus Interrupted()
     {
         Failover.Interrupted();
-        (_seen, _beats) = (Suspicion.AfterFailure, 0);
+        (_seen, _beats) = (FailureDetector.AfterFailure, 0);
         return Status with { NeedsRecheck = true };
     }
 
@@ -187,13 +187,13 @@ internal sealed class SqlHeartbeat(StoreDatabases databases, SlotTable table, St
         Answered();
         if (MarkSlotsAsOldCopy(stop))
         {
-            _seen = Suspicion.AfterFailure;
+            _seen = FailureDetector.AfterFailure;
             return;
         }
 
         _seen = _seen.With(rows);
         _hasSeenNoOrphan = rows.TrueForAll(
             row => row.Status == SlotRow.Free || (row.Status == SlotRow.Taken && !_seen.IsOverdue(row)));
-        Failover.Saw(rows, raised, stop);
+        Failover.OnHeartbeat(rows, raised, stop);
     }
 }

@@ -59,7 +59,7 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
     /// </summary>
     public bool WasFree { get; init; }
 
-    public bool IsFirstLook { get; init; }
+    public bool IsJustTaken { get; init; }
 
     /// <summary>A failover from before this process took the slot.</summary>
     public LosslessFailover? Inherited { get; init; }
@@ -150,10 +150,10 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
         {
             try
             {
-                if (TryWrite(write with { From = _stored, Follows = LastFilled }, wasSent) is { } fate)
+                if (TryWrite(write with { From = _stored, Follows = LastFilled }, wasSent) is { } outcome)
                 {
                     _resources = resources;
-                    return fate;
+                    return outcome;
                 }
             }
             catch (Exception e) when (e is IOException or OperationCanceledException)

@@ -22,12 +22,12 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
     private readonly ConcurrentDictionary<string, Attempt> _tried = new(StringComparer.Ordinal);
 
     /// <summary>The slots without an owner that recovery needs, each with its row at the time of the request.</summary>
-    private readonly ConcurrentDictionary<string, SlotRow> _wanted = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, SlotRow> _neededForRecovery = new(StringComparer.Ordinal);
 
     /// <summary>The versions of free slots that this process can neither use nor renew.</summary>
-    private readonly ConcurrentDictionary<string, string> _kept = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, string> _keptForPeers = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, Attempt> _heldPartly = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<string, Attempt> _givesWay = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, Attempt> _headStarts = new(StringComparer.Ordinal);
     private Func<SlotRow, bool>? _isNeeded;
 
     /// <summary>
@@ -163,7 +163,7 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
         Heartbeat.MarkSlotsAsOldCopy(cancel);
         return Table.List(cancel).ToDictionary(row => row.Node, row => IsDue(row) ? SlotStatus.Unfinished
             : row is { IsUsable: true, Status: SlotRow.Free } && !_watch.HasBranches(row.Identity)
-                && _kept.GetValueOrDefault(row.Node) != row.Version ? SlotStatus.Free
+                && _keptForPeers.GetValueOrDefault(row.Node) != row.Version ? SlotStatus.Free
             : SlotStatus.Taken);
     }
 
@@ -193,7 +193,7 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
     {
         if (Heartbeat.Seen.Rows.FirstOrDefault(row => row.Node == node) is { Status: not SlotRow.Taken } idle)
         {
-            _wanted[node] = idle;
+            _neededForRecovery[node] = idle;
             Finished.Asked(node);
         }
     }
@@ -209,10 +209,10 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
             : [];
 
     public bool IsWanted(SlotRow row) =>
-        _wanted.GetValueOrDefault(row.Node)?.Mark == row.Mark && !Finished.Suffices(row);
+        _neededForRecovery.GetValueOrDefault(row.Node)?.Mark == row.Mark && !Finished.Suffices(row);
 
     /// <summary>Makes claims skip this free slot until it changes.</summary>
-    public void KeepForPeers(SlotRow row) => _kept[row.Node] = row.Version;
+    public void KeepForPeers(SlotRow row) => _keptForPeers[row.Node] = row.Version;
 
     /// <summary>
     /// Records that this process has released a slot that it could not finish. Other replicas get time to take the
@@ -234,9 +234,9 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
     /// </summary>
     public bool GivesWay(SlotRow row)
     {
-        if (_givesWay.GetValueOrDefault(row.Node) is not { } since || since.Version != row.Version)
+        if (_headStarts.GetValueOrDefault(row.Node) is not { } since || since.Version != row.Version)
         {
-            _givesWay[row.Node] = since = new Attempt(row.Version, Time.GetTimestamp());
+            _headStarts[row.Node] = since = new Attempt(row.Version, Time.GetTimestamp());
         }
 
         return Time.GetElapsedTime(since.At) < HeadStart;
@@ -264,7 +264,7 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
             || Time.GetElapsedTime(last.At)
                 >= (Reports.HasRejected(row) && !GaveWay(row, last) ? RejectedRetry : Retry));
 
-    private bool GaveWay(SlotRow row, Attempt last) => _givesWay.GetValueOrDefault(row.Node) is { } since
+    private bool GaveWay(SlotRow row, Attempt last) => _headStarts.GetValueOrDefault(row.Node) is { } since
         && Time.GetElapsedTime(since.At, last.At) < HeadStart;
 
     private sealed record Attempt(string Version, long At, int Databases = 0);

@@ -37,7 +37,7 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
     /// A database of the slot that this program has at another location, or null. The store may then be an undetected
     /// clone.
     /// </summary>
-    private string? Moved =>
+    private string? MovedDatabase =>
         row.Resources.Keys.Except(store.Databases.Match(row).Keys).Intersect(store.Databases.Places.Keys)
             .FirstOrDefault();
 
@@ -135,7 +135,7 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
         {
             Found = _found,
             WasFree = row.Status == SlotRow.Free,
-            IsFirstLook = row.Status != SlotRow.Unfinished,
+            IsJustTaken = row.Status != SlotRow.Unfinished,
             Inherited = LosslessFailover.Of(row, ReadTimeline),
         };
         store.Heartbeat.Add(slot);
@@ -177,7 +177,8 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
     {
         try
         {
-            return store.Databases.StoreSql.TimelineOf(query => store.Table.Ask(query, isHeartbeat: false, cancel));
+            return store.Databases.StoreSql.TimelineOf(
+                query => store.Table.QueryText(query, isHeartbeat: false, cancel));
         }
         catch (IOException)
         {
@@ -196,7 +197,8 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
     {
         if (HasPeers)
         {
-            bool isUsable = isTrusted && !HasFencedOwner && Moved is null && store.Retirement.HasNoRecords(row, cancel);
+            bool isUsable = isTrusted && !HasFencedOwner && MovedDatabase is null
+                && store.Retirement.HasNoRecords(row, cancel);
             return !isUsable ? Keep() : Take(
                 row with
                 {
@@ -218,7 +220,7 @@ internal sealed class SqlTakeover(SqlSlotStore store, TakeoverWatch watch, SlotR
     /// <summary>Takes the slot of a program with other databases, if this program can recover a part of it.</summary>
     private async Task<SqlSlot?> TakePartlyAsync(string origin)
     {
-        if (Moved is { } moved)
+        if (MovedDatabase is { } moved)
         {
             store.Reports.Reject(row, new(StoreProblemKind.DatabaseMoved, row.Node, moved));
             return null;

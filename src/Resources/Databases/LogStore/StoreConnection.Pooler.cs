@@ -15,7 +15,7 @@ internal sealed partial class StoreConnection
     /// keep sessions only if the pool already shows enough of them.
     /// </summary>
     private const int FillForReplicasMax = 9;
-    private const int LookMs = 5_000, FillMs = 1_000, FillAgainMs = 600_000;
+    private const int PoolCheckMs = 5_000, FillMs = 1_000, FillAgainMs = 600_000;
 
     private const string Begin = "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE; SET LOCAL lock_timeout = '2s'; ";
 
@@ -31,21 +31,21 @@ internal sealed partial class StoreConnection
 
     private volatile bool _keepsSession;
     private bool _isInTransaction;
-    private long _lookAtMs, _fillAtMs;
+    private long _nextPoolCheckMs, _fillAtMs;
 
     /// <summary>The heartbeat shares the session that the writer keeps.</summary>
     private StoreConnection Route => isHeartbeat && Writer is { _keepsSession: true } writer ? writer : this;
 
     /// <summary>Decides every few seconds whether the pool can spare a session. The method throws nothing.</summary>
-    private void LookAtPool(CancellationToken cancel)
+    private void CheckPool(CancellationToken cancel)
     {
         long now = databases.Time.NowMs();
-        if (_session is not { IsDirect: false } || now < Volatile.Read(ref _lookAtMs))
+        if (_session is not { IsDirect: false } || now < Volatile.Read(ref _nextPoolCheckMs))
         {
             return;
         }
 
-        Volatile.Write(ref _lookAtMs, now + LookMs);
+        Volatile.Write(ref _nextPoolCheckMs, now + PoolCheckMs);
         try
         {
             Pool pool = ReadPool(cancel);
@@ -99,8 +99,8 @@ internal sealed partial class StoreConnection
                 connections.Add(await databases.ConnectToStoreAsync(cancel).ConfigureAwait(false));
             }
 
-            using Deadline late = new(TimeSpan.FromMilliseconds(FillMs), databases.Time, cancel);
-            await Task.WhenAll(connections.Select(one => Sql.CommitAsync(one, $"BEGIN; {IdleLimit}", late.Token)))
+            using Deadline deadline = new(TimeSpan.FromMilliseconds(FillMs), databases.Time, cancel);
+            await Task.WhenAll(connections.Select(one => Sql.CommitAsync(one, $"BEGIN; {IdleLimit}", deadline.Token)))
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await Task.WhenAll(connections.Select(one => Sql.CommitAsync(one, "ROLLBACK", cancel)))
                 .ConfigureAwait(false);

@@ -42,7 +42,7 @@ internal sealed partial class StoreConnection
         _failing.TryRemove(write.Node, out _);
         if (write.Snapshot is not null && Writers.TryAdd(databases, this))
         {
-            LookAtPool(cancel); // the first slot's first write comes before any transaction
+            CheckPool(cancel); // the first slot's first write comes before any transaction
         }
 
         return isWritten;

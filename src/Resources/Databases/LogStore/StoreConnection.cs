@@ -14,7 +14,7 @@ internal sealed partial class StoreConnection(StoreDatabases databases, bool isH
     private const int TimeoutSeconds = 5;
     private const string NoSuchStatement = "26000", DuplicateStatement = "42P05";
 
-    private readonly SemaphoreSlim _one = new(1);
+    private readonly SemaphoreSlim _connectionLock = new(1);
     private DbConnection? _connection;
     private volatile StoreSession? _session;
     private bool _isPrepared, _losesStatements;
@@ -32,7 +32,7 @@ internal sealed partial class StoreConnection(StoreDatabases databases, bool isH
         StoreConnection? writer = isHeartbeat ? Writer : null;
         writer?.ThrowIfWritesFail();
         List<T> rows = Route.Use(_ => statements, read, cancel, state);
-        writer?.LookAtPool(cancel);
+        writer?.CheckPool(cancel);
         return rows;
     }
 
@@ -47,9 +47,9 @@ internal sealed partial class StoreConnection(StoreDatabases databases, bool isH
 
     public void Dispose()
     {
-        _one.Wait(CancellationToken.None);
+        _connectionLock.Wait(CancellationToken.None);
         Close();
-        _one.Release();
+        _connectionLock.Release();
     }
 
     /// <summary>Spares the server the parsing and planning of each write.</summary>
@@ -69,8 +69,8 @@ internal sealed partial class StoreConnection(StoreDatabases databases, bool isH
         bool mayKeep = true, bool mayRetry = true)
     {
         using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
-        _one.Wait(cancel);
-        using SemaphoreLease turn = new(_one);
+        _connectionLock.Wait(cancel);
+        using SemaphoreLease turn = new(_connectionLock);
 
         // A firewall or the server may have closed an idle connection. The heartbeat has to see each failure.
         for (mayRetry &= _connection is not null && !isHeartbeat; ; mayRetry = false)
@@ -128,17 +128,18 @@ internal sealed partial class StoreConnection(StoreDatabases databases, bool isH
         DbConnection connection = await databases.ConnectToStoreAsync(cancel).ConfigureAwait(false);
         try
         {
-            using Deadline late = new(DatabaseLimits.Patience, databases.Time, cancel);
-            await databases.StoreDialect.SetUpOwnSessionAsync(connection, late.Token).ConfigureAwait(false);
-            await databases.StoreDialect.RequirePrimaryAsync(connection, late.Token).ConfigureAwait(false);
-            await databases.RequireMayCreateAsync(connection, late.Token).ConfigureAwait(false);
-            _session = await databases.StoreSql.OpenAsync(connection, databases.Tag, isHeartbeat, late.Token)
+            using Deadline deadline = new(DatabaseLimits.Patience, databases.Time, cancel);
+            await databases.StoreDialect.SetUpOwnSessionAsync(connection, deadline.Token).ConfigureAwait(false);
+            await databases.StoreDialect.RequirePrimaryAsync(connection, deadline.Token).ConfigureAwait(false);
+            await databases.RequireMayCreateAsync(connection, deadline.Token).ConfigureAwait(false);
+            _session = await databases.StoreSql.OpenAsync(connection, databases.Tag, isHeartbeat, deadline.Token)
                 .ConfigureAwait(false);
 
             // A statement locks its tables before it runs, and a backend that waits does not see its client leave.
             if (_session.IsDirect)
             {
-                await Sql.ExecuteAsync(connection, databases.StoreSql.ShortLockWaits, late.Token).ConfigureAwait(false);
+                await Sql.ExecuteAsync(connection, databases.StoreSql.ShortLockWaits, deadline.Token)
+                    .ConfigureAwait(false);
             }
 
             return connection;

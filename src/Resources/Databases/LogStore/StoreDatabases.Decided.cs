@@ -34,13 +34,13 @@ internal sealed partial class StoreDatabases
             [.. logged.SelectMany(commit => commit.Servers.Select(one => new Branch(commit.Action, one.Branch)))];
         int committed = 0;
         await Catalog.AskAllAsync(
-            (database, late) => BranchFinisher.FinishAsync(
+            (database, deadline) => BranchFinisher.FinishAsync(
                 database,
                 own.Where(one => one.Database.Name == database.Name).Select(one => new UnfinishedBranch(
                     [one.Prepared.NativeName],
                     stop => DecideAsync(one.Branch, one.Prepared.DecidedAt, stop),
                     result => Interlocked.Add(ref committed, result.Ended))),
-                late),
+                deadline),
             cancel).ConfigureAwait(false);
         return committed;
 

@@ -58,16 +58,17 @@ internal sealed partial class StoreDatabases
         ConcurrentQueue<string> empty = [], scanned = [];
         bool hasBranches = false;
         await Catalog.AskAllAsync(
-            async (sql, late) =>
+            async (sql, deadline) =>
             {
                 DatabaseDefinition database = sql.Definition;
                 List<ServerFacts> there =
-                    await sql.UseAsync(c => sql.Kind.Store!.Facts.ReadAllAsync(c, late), late).ConfigureAwait(false);
+                    await sql.UseAsync(c => sql.Kind.Store!.Facts.ReadAllAsync(c, deadline), deadline)
+                        .ConfigureAwait(false);
                 IEnumerable<ServerFacts> dropped = there.Take(1)
                     .SelectMany(any => DatabaseNames.Of(slot).Except(there.Select(one => one.Name)).Select(any.Beside));
                 IEnumerable<string> places =
                     there.Concat(dropped).Select(one => one.PlaceAt(AddressOf(database, one.Name)));
-                PreparedBranch[] own = [.. (await sql.ScanAsync(late).ConfigureAwait(false))
+                PreparedBranch[] own = [.. (await sql.ScanAsync(deadline).ConfigureAwait(false))
                     .Where(one => StoreBranches.EpochOf(one, slot.Log) is not null)];
                 scanned.Enqueue(PlaceOf(database));
                 if (own.Length == 0)

@@ -120,9 +120,10 @@ internal sealed partial class StoreDatabases
         await ForgetUnusedTenantsAsync().ConfigureAwait(false);
         ConcurrentQueue<(string, PreparedBranch)> found = [];
         await Catalog.AskAllAsync(
-            async (database, late) =>
+            async (database, deadline) =>
             {
-                foreach (PreparedBranch one in await ScanAsync(database, isRoutine: true, late).ConfigureAwait(false))
+                foreach (PreparedBranch one in
+                    await ScanAsync(database, isRoutine: true, deadline).ConfigureAwait(false))
                 {
                     found.Enqueue((database.Name, one));
                 }
@@ -137,11 +138,11 @@ internal sealed partial class StoreDatabases
         ManagerIdentity next = new(NodeName.Parse(slot.Node), slot.Log, slot.Epoch + 1);
         bool isFound = false;
         await Catalog.AskAllAsync(
-            async (database, late) =>
+            async (database, deadline) =>
             {
-                PreparedBranch[] shown = await ScanAsync(database, isRoutine: false, late).ConfigureAwait(false);
+                PreparedBranch[] shown = await ScanAsync(database, isRoutine: false, deadline).ConfigureAwait(false);
                 if (shown.Any(one => one.MayBeEnded && StoreBranches.EpochOf(one, slot.Log) > slot.Epoch)
-                    || await database.UseAsync(c => database.Kind.Rows!.HasEpochAsync(c, next, late), late)
+                    || await database.UseAsync(c => database.Kind.Rows!.HasEpochAsync(c, next, deadline), deadline)
                         .ConfigureAwait(false))
                 {
                     isFound = true;

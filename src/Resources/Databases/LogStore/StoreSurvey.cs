@@ -44,16 +44,16 @@ internal sealed class StoreSurvey(DatabasesOptions options, string application)
             return new StoreAnswer(name, null, kind.Store!.IsMissing(e), why);
         }
 
-        async Task<StoreFacts> LookAsync(DatabaseKind _, DbConnection connection, CancellationToken late)
+        async Task<StoreFacts> LookAsync(DatabaseKind _, DbConnection connection, CancellationToken deadline)
         {
-            await kind.Dialect.SetUpOwnSessionAsync(connection, late).ConfigureAwait(false);
-            await kind.Dialect.RequirePrimaryAsync(connection, late).ConfigureAwait(false);
+            await kind.Dialect.SetUpOwnSessionAsync(connection, deadline).ConfigureAwait(false);
+            await kind.Dialect.RequirePrimaryAsync(connection, deadline).ConfigureAwait(false);
             if (creates)
             {
-                await kind.Store!.CreateAsync(connection, late).ConfigureAwait(false);
+                await kind.Store!.CreateAsync(connection, deadline).ConfigureAwait(false);
             }
 
-            return await kind.Store!.LookAsync(connection, SlotNames.SharedNameOf(application), late)
+            return await kind.Store!.LookAsync(connection, SlotNames.SharedNameOf(application), deadline)
                 .ConfigureAwait(false);
         }
     }

@@ -15,14 +15,15 @@ internal sealed class TakeoverWatch(ISlotStore store, StoreDatabases databases, 
 {
     private const int FastForMs = 10_000;
 
-    private static readonly TimeSpan Slow = TimeSpan.FromSeconds(20), Fast = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan SlowInterval = TimeSpan.FromSeconds(20), FastInterval = TimeSpan.FromSeconds(2);
 
     /// <summary>A younger branch may be of a slot that the last heartbeat did not show yet.</summary>
     private static readonly TimeSpan UnknownAfter = TimeSpan.FromSeconds(5);
 
     private readonly CancellationTokenSource _stopping = new();
-    private readonly PeriodicJob _scan = new("the scan for branches without an owner", Slow, databases.Time, logger);
-    private readonly PeriodicJob _sweep = new("the deletion of old decisions", Slow, databases.Time, logger);
+    private readonly PeriodicJob _scan =
+        new("the scan for branches without an owner", SlowInterval, databases.Time, logger);
+    private readonly PeriodicJob _sweep = new("the deletion of old decisions", SlowInterval, databases.Time, logger);
     private volatile HashSet<ManagerIdentity> _withBranches = [];
     private volatile PreparedBranch[] _unknown = [];
     private bool _hasUnknown;
@@ -103,8 +104,9 @@ internal sealed class TakeoverWatch(ISlotStore store, StoreDatabases databases, 
         long now = databases.Time.NowMs();
         bool isFast = now < Volatile.Read(ref _fastUntilMs) || Reports?.Unknown is not null
             || (now < Volatile.Read(ref _claimedAtMs) + FastForMs && (rows.Length == 0 || _hasUnknown));
-        _scan.Interval = isFast ? Fast : Slow;
-        await databases.Catalog.AskAllAsync((one, late) => Sessions.EndSilentAsync(one, isPolling: false, late), stop)
+        _scan.Interval = isFast ? FastInterval : SlowInterval;
+        await databases.Catalog
+            .AskAllAsync((one, deadline) => Sessions.EndSilentAsync(one, isPolling: false, deadline), stop)
             .ConfigureAwait(false);
     }
 

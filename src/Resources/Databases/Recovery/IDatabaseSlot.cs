@@ -17,7 +17,7 @@ internal interface IDatabaseSlot
     bool IsOfOtherProgram => false;
 
     /// <summary>The slot was just taken from its owner. A missing database is reported later, by the store.</summary>
-    bool IsFirstLook => false;
+    bool IsJustTaken => false;
 
     /// <summary>Follows a database's timeline through the failovers that are known to have lost nothing.</summary>
     /// <returns>

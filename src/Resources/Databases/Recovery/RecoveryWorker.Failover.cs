@@ -9,7 +9,7 @@ internal sealed partial class RecoveryWorker
     /// <summary>About 25 s, in which the store's heartbeat reaches the new server.</summary>
     private const int FailoverDeferralsMax = 30;
 
-    private volatile bool _isLookWanted;
+    private volatile bool _isReadingRequested;
 
     /// <summary>Null where nothing is known about failovers.</summary>
     public IDatabaseSlot? Slot { get; set; }
@@ -28,9 +28,9 @@ internal sealed partial class RecoveryWorker
         if (Watched is { Failovers.Replicated: not null } sql)
         {
             parts.Options.Catalog.Use(sql);
-            if (!_isLookWanted && sql.Failovers.IsDue)
+            if (!_isReadingRequested && sql.Failovers.IsDue)
             {
-                _isLookWanted = true;
+                _isReadingRequested = true;
                 _wake.Set();
             }
         }
@@ -39,7 +39,7 @@ internal sealed partial class RecoveryWorker
     /// <summary>
     /// Reads the server's state if a reading is due. Runs after a scan, or after a call of <see cref="Used"/>.
     /// </summary>
-    private async Task LookIfDueAsync(CancellationToken stop)
+    private async Task CheckFailoverIfDueAsync(CancellationToken stop)
     {
         try
         {
@@ -55,15 +55,16 @@ internal sealed partial class RecoveryWorker
         }
         finally
         {
-            _isLookWanted = false;
+            _isReadingRequested = false;
         }
     }
 
     private async Task LookAsync(SqlDatabase sql, CancellationToken stop)
     {
         sql.Failovers.Postpone(sql.Started);
-        using Deadline late = new(DatabaseLimits.ConnectTimeout, parts.Time, stop);
-        if (await sql.UseAsync(connection => sql.Failovers.LookAsync(connection, IsDeclared, late.Token), late.Token)
+        using Deadline deadline = new(DatabaseLimits.ConnectTimeout, parts.Time, stop);
+        if (await sql.UseAsync(
+                connection => sql.Failovers.LookAsync(connection, IsDeclared, deadline.Token), deadline.Token)
             .ConfigureAwait(false) is { } proof)
         {
             DatabasesLog.FailedOver(parts.Logger, name, proof);
@@ -90,12 +91,12 @@ internal sealed partial class RecoveryWorker
             timeline = sql.Failovers.Follow(timeline);
         }
 
-        TransactionFate fate = timeline == order.Note.Timeline
+        TransactionFate outcome = timeline == order.Note.Timeline
             ? TransactionFate.Doubtful
             : (await database.FatesAsync([order.Note with { Timeline = (int)timeline }], stop)
                 .ConfigureAwait(false))[0];
-        return fate == TransactionFate.Doubtful && mayChange && order.Deferrals < FailoverDeferralsMax
+        return outcome == TransactionFate.Doubtful && mayChange && order.Deferrals < FailoverDeferralsMax
             ? TransactionFate.InProgress
-            : fate;
+            : outcome;
     }
 }

@@ -78,12 +78,13 @@ internal sealed class SessionTerminator(DatabaseCatalog catalog, ILogger logger,
         bool wasLogged = false;
         for (int rounds = 0, rejections = 0; rounds < Rounds && rejections < RejectionsMax;)
         {
-            using Deadline late = new(DatabaseLimits.Patience, catalog.Time, stop);
+            using Deadline deadline = new(DatabaseLimits.Patience, catalog.Time, stop);
             try
             {
                 if (Array.FindAll(tags, tag => !IsAlive(tag)) is [_, ..] gone && catalog[definition] is var database)
                 {
-                    await database.RunAsync(c => database.Kind.Store!.EndSessionsAsync(c, gone, late.Token), late.Token)
+                    await database.RunAsync(
+                            c => database.Kind.Store!.EndSessionsAsync(c, gone, deadline.Token), deadline.Token)
                         .ConfigureAwait(false);
                 }
 

@@ -28,9 +28,9 @@ internal sealed class StandaloneDecisions(SqlDatabase sql)
     /// <param name="cancel">Ends the wait.</param>
     public Task<bool?> SettleAsync(LogIdentity log, Guid action, ServerOrigin origin, CancellationToken cancel)
     {
-        return sql.UseAsync(AskAsync, cancel);
+        return sql.UseAsync(QueryAsync, cancel);
 
-        async Task<bool?> AskAsync(DbConnection connection)
+        async Task<bool?> QueryAsync(DbConnection connection)
         {
             // A commit is true in every copy. But a clone, at another address, must not end its original's branches.
             ServerOrigin now = (await OriginAsync(connection, cancel).ConfigureAwait(false)).Origin;

@@ -109,8 +109,8 @@ internal sealed class PausedDatabase(DatabaseDefinition definition, SnapshotSetu
     public SerialSession DetachQueries() => Interlocked.Exchange(ref _queries, null)!;
 
     /// <summary>Runs a query in the query session.</summary>
-    public Task<T> AskAsync<T>(Func<DbConnection, Task<T>> ask, CancellationToken cancel) =>
-        RunAsync(_queries!, ask, cancel);
+    public Task<T> AskAsync<T>(Func<DbConnection, Task<T>> query, CancellationToken cancel) =>
+        RunAsync(_queries!, query, cancel);
 
     /// <summary>Fails if one of Ccr's tables was created during the pause, because that table was not locked.</summary>
     public async Task RequireSameTablesAsync(CancellationToken cancel)

@@ -13,7 +13,7 @@ internal sealed class QueuedReader
     public QueuedReader(SnapshotReader reader) => (Reader, Request) = (reader, new(reader.Databases, TakeAsync)
     {
         NeedsQuiet = reader.NeedsQuiet,
-        Open = reader.Open is null ? null : _opening.AskAsync,
+        Open = reader.Open is null ? null : _opening.RequestAsync,
     });
 
     public SnapshotReader Reader { get; }
@@ -62,19 +62,19 @@ internal sealed class QueuedReader
     private async Task TakeAsync(PausedDatabase[] paused, CancellationToken cancel)
     {
         Task<string?[]> exporting = Task.WhenAll(paused.Select(one => one.ExportAsync(cancel)));
-        await Task.WhenAll(exporting, Reader.Take is null ? Task.CompletedTask : _taking.AskAsync())
+        await Task.WhenAll(exporting, Reader.Take is null ? Task.CompletedTask : _taking.RequestAsync())
             .ConfigureAwait(false);
         _exported = await exporting.ConfigureAwait(false);
     }
 
     private sealed class Step
     {
-        private readonly TaskCompletionSource _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private readonly TaskCompletionSource _requested = new(TaskCreationOptions.RunContinuationsAsynchronously);
         private readonly TaskCompletionSource _finished = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public Task AskAsync()
+        public Task RequestAsync()
         {
-            _asked.SetResult();
+            _requested.SetResult();
             return _finished.Task;
         }
 
@@ -82,7 +82,7 @@ internal sealed class QueuedReader
         public async Task RunAsync(Func<Task>? work, Task outcome, CancellationToken cancel)
         {
             if (work is not null
-                && await Task.WhenAny(outcome, _asked.Task).WaitAsync(cancel).ConfigureAwait(false) != outcome)
+                && await Task.WhenAny(outcome, _requested.Task).WaitAsync(cancel).ConfigureAwait(false) != outcome)
             {
                 await work().ConfigureAwait(false);
                 _finished.SetResult();

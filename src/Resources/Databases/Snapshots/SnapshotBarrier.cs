@@ -11,7 +11,7 @@ namespace Ccr.Resources.Databases;
 internal sealed partial class SnapshotBarrier(SnapshotSetup setup)
 {
     /// <summary>After a pause, no process may begin the next pause for this multiple of its length.</summary>
-    private const int RestFactor = 3;
+    private const int CooldownFactor = 3;
 
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(1), StepMax = TimeSpan.FromSeconds(10);
 
@@ -38,23 +38,23 @@ internal sealed partial class SnapshotBarrier(SnapshotSetup setup)
             (PausedDatabase[] all, FrozenLogs logs) = await PrepareAsync(requests, cancel).ConfigureAwait(false);
             if (requests.Any(one => one.IsOpen))
             {
-                using Deadline late = new(StepMax, setup.Time, cancel);
+                using Deadline deadline = new(StepMax, setup.Time, cancel);
                 foreach (PausedDatabase one in all.OrderBy(one => one.Identity, StringComparer.Ordinal)
                     .ThenBy(one => one.Name, StringComparer.Ordinal))
                 {
-                    await one.EnterQueueAsync(late.Token).ConfigureAwait(false);
+                    await one.EnterQueueAsync(deadline.Token).ConfigureAwait(false);
                 }
 
                 using Deadline opening = new(PauseMax, setup.Time, cancel);
                 await Task.WhenAll(requests.Where(one => one.IsOpen).Select(one => one.OpenAsync(opening.Token))
-                    .Append(ChooseWatchedAsync(requests, logs, late.Token))).ConfigureAwait(false);
+                    .Append(ChooseWatchedAsync(requests, logs, deadline.Token))).ConfigureAwait(false);
             }
 
             if (requests.Any(one => one.IsOpen))
             {
                 pause = await PauseAsync(all, requests, cancel).ConfigureAwait(false);
                 Paused?.Invoke(pause);
-                await Task.Delay(RestFactor * pause, setup.Time, cancel).ConfigureAwait(false);
+                await Task.Delay(CooldownFactor * pause, setup.Time, cancel).ConfigureAwait(false);
             }
 
             using Deadline leaving = new(PauseMax, setup.Time, cancel);
@@ -73,8 +73,8 @@ internal sealed partial class SnapshotBarrier(SnapshotSetup setup)
     /// <summary>Ends the exported snapshots. Those that were imported stay valid.</summary>
     public async Task EndSnapshotsAsync(CancellationToken cancel)
     {
-        using Deadline late = new(PauseMax, setup.Time, cancel);
-        Task ending = Task.WhenAll(_databases.Values.Select(one => one.EndSnapshotAsync(late.Token)));
+        using Deadline deadline = new(PauseMax, setup.Time, cancel);
+        Task ending = Task.WhenAll(_databases.Values.Select(one => one.EndSnapshotAsync(deadline.Token)));
         await ending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await (ending.IsCompletedSuccessfully ? Task.CompletedTask : CloseAsync()).ConfigureAwait(false);
     }
@@ -85,7 +85,7 @@ internal sealed partial class SnapshotBarrier(SnapshotSetup setup)
     /// <summary>
     /// Returns the open requests whose snapshots could be inconsistent. A snapshot of one database cannot be.
     /// </summary>
-    private static SnapshotRequest[] Tearable(SnapshotRequest[] requests) =>
+    private static SnapshotRequest[] OverSeveralDatabases(SnapshotRequest[] requests) =>
         Array.FindAll(requests, one => one.IsOpen && one.Databases.Length > 1);
 
     private async Task CloseAsync(DatabaseDefinition[] closed)
@@ -110,17 +110,17 @@ internal sealed partial class SnapshotBarrier(SnapshotSetup setup)
             _databases[added] = new PausedDatabase(added, setup);
         }
 
-        using Deadline late = new(StepMax, setup.Time, cancel);
+        using Deadline deadline = new(StepMax, setup.Time, cancel);
         PausedDatabase[] all = [.. _databases.Values];
         await Task.WhenAll(all.Select(one => one.PrepareAsync(
             deciders.Contains(one.Definition), requests.Any(request => request.LockedOutboxes.Contains(one.Definition)),
-            late.Token))).ConfigureAwait(false);
+            deadline.Token))).ConfigureAwait(false);
         _connected = [.. _databases.Keys];
-        FrozenLogs logs = await FrozenLogs.ReadAsync(all, late.Token).ConfigureAwait(false);
-        await RejectImpossibleAsync(requests, logs, late.Token).ConfigureAwait(false);
+        FrozenLogs logs = await FrozenLogs.ReadAsync(all, deadline.Token).ConfigureAwait(false);
+        await RejectImpossibleAsync(requests, logs, deadline.Token).ConfigureAwait(false);
         Dictionary<PausedDatabase, PreparedBranch[]> stuck = await ScanAsync(
             all.Where(one => _stuck.ContainsKey(one.Definition)), logs,
-            (one, branch) => _stuck[one.Definition].Any(known => known.NativeName == branch.NativeName), late.Token)
+            (one, branch) => _stuck[one.Definition].Any(known => known.NativeName == branch.NativeName), deadline.Token)
             .ConfigureAwait(false);
         Array.ForEach(all, one => _stuck.Remove(one.Definition));
         RejectUnfinished(requests, stuck, logs);
@@ -129,9 +129,10 @@ internal sealed partial class SnapshotBarrier(SnapshotSetup setup)
 
     private async Task ChooseWatchedAsync(SnapshotRequest[] requests, FrozenLogs logs, CancellationToken cancel)
     {
-        await _signs.LookAsync([.. ReadBy(Tearable(requests))], logs, isAfterPause: false, cancel)
+        await _signs.LookAsync([.. ReadBy(OverSeveralDatabases(requests))], logs, isAfterPause: false, cancel)
             .ConfigureAwait(false);
-        Array.ForEach(Tearable(requests), one => one.IsWatched = one.NeedsQuiet || SignFor(one, logs) is not null);
+        Array.ForEach(
+            OverSeveralDatabases(requests), one => one.IsWatched = one.NeedsQuiet || SignFor(one, logs) is not null);
         await Task.WhenAll(Watched(requests).Select(one => one.WatchBeforePauseAsync(logs, cancel)))
             .ConfigureAwait(false);
     }
@@ -140,22 +141,24 @@ internal sealed partial class SnapshotBarrier(SnapshotSetup setup)
     private async Task<TimeSpan> PauseAsync(PausedDatabase[] all, SnapshotRequest[] requests, CancellationToken cancel)
     {
         long began = setup.Time.GetTimestamp();
-        using Deadline late = new(PauseMax, setup.Time, cancel);
-        Task<FrozenLogs> taking = TakeAsync(all, requests, late.Token);
+        using Deadline deadline = new(PauseMax, setup.Time, cancel);
+        Task<FrozenLogs> taking = TakeAsync(all, requests, deadline.Token);
         await ((Task)taking).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        using Deadline later = new(2 * PauseMax, setup.Time, CancellationToken.None);
-        Task unlocking = Task.WhenAll(all.Select(one => one.UnlockAsync(later.Token)));
+        using Deadline afterPause = new(2 * PauseMax, setup.Time, CancellationToken.None);
+        Task unlocking = Task.WhenAll(all.Select(one => one.UnlockAsync(afterPause.Token)));
         await unlocking.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         TimeSpan pause = setup.Time.GetElapsedTime(began);
         try
         {
             FrozenLogs logs = await taking.ConfigureAwait(false);
             await unlocking.ConfigureAwait(false);
-            await Task.WhenAll(all.Select(one => one.RequireSameTablesAsync(later.Token))).ConfigureAwait(false);
-            await RejectUncontrolledAsync(requests, ReadBy(requests), logs, later.Token).ConfigureAwait(false);
-            await Task.WhenAll(Watched(requests).Select(one => one.WatchAsync(one.Watch.AfterPauseAsync, later.Token)))
+            await Task.WhenAll(all.Select(one => one.RequireSameTablesAsync(afterPause.Token))).ConfigureAwait(false);
+            await RejectUncontrolledAsync(requests, ReadBy(requests), logs, afterPause.Token).ConfigureAwait(false);
+            await Task.WhenAll(
+                    Watched(requests).Select(one => one.WatchAsync(one.Watch.AfterPauseAsync, afterPause.Token)))
                 .ConfigureAwait(false);
-            await _signs.LookAsync([.. ReadBy(Tearable(requests))], logs, isAfterPause: true, later.Token)
+            await _signs
+                .LookAsync([.. ReadBy(OverSeveralDatabases(requests))], logs, isAfterPause: true, afterPause.Token)
                 .ConfigureAwait(false);
             RejectSuspected(requests, logs);
             Array.ForEach(requests, one => one.Succeed());
@@ -207,7 +210,7 @@ internal sealed partial class SnapshotBarrier(SnapshotSetup setup)
     /// </summary>
     private void RejectSuspected(SnapshotRequest[] requests, FrozenLogs logs)
     {
-        foreach (SnapshotRequest request in Tearable(requests))
+        foreach (SnapshotRequest request in OverSeveralDatabases(requests))
         {
             string? sign = SignFor(request, logs);
             if (Array.FindAll(DatabasesOf(request), one => request.IsWatched ? !one.Watch.IsQuiet : sign is not null)

@@ -76,18 +76,18 @@ internal sealed class SnapshotQueue : IAsyncDisposable
 
     private async Task RunAsync()
     {
-        List<QueuedReader> later = [];
-        while (later.Count > 0 || await WaitForReadersAsync().ConfigureAwait(false))
+        List<QueuedReader> pending = [];
+        while (pending.Count > 0 || await WaitForReadersAsync().ConfigureAwait(false))
         {
             while (_waiting.Reader.TryRead(out QueuedReader? added))
             {
-                later.Add(added);
+                pending.Add(added);
             }
 
             int opening = 0;
-            ILookup<bool, QueuedReader> isNext = later.Where(one => one.Request.IsOpen)
+            ILookup<bool, QueuedReader> isNext = pending.Where(one => one.Request.IsOpen)
                 .ToLookup(one => one.Reader.Open is null || ++opening <= one.Reader.AtOnce);
-            (QueuedReader[] next, later) = ([.. isNext[true]], [.. isNext[false]]);
+            (QueuedReader[] next, pending) = ([.. isNext[true]], [.. isNext[false]]);
             await Barrier.RunAsync([.. next.Select(one => one.Request)], _stopping.Token).ConfigureAwait(false);
             await Task.WhenAll(next.Select(one => one.Done)).WaitAsync(ExportsKept, _setup.Time, _stopping.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -49,9 +49,9 @@ internal sealed class SnapshotRequest(
     public static CcrRefusedException Impossible(string why, Exception? cause = null) =>
         new(new Refusal(RefusalCode.WrongState, $"A consistent snapshot is not possible. {why}"), cause);
 
-    public async Task OpenAsync(CancellationToken late)
+    public async Task OpenAsync(CancellationToken deadline)
     {
-        Task opening = Open?.Invoke().WaitAsync(late) ?? Task.CompletedTask;
+        Task opening = Open?.Invoke().WaitAsync(deadline) ?? Task.CompletedTask;
         await opening.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!opening.IsCompletedSuccessfully)
         {

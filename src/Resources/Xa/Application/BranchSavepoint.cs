@@ -10,12 +10,12 @@ namespace Ccr.Resources.Xa;
 internal sealed class BranchSavepoint(XaConnection connection) : IBranchSavepoint
 {
     private readonly string _name = connection.NewPart();
-    private XaTransaction? _around;
+    private XaTransaction? _enclosing;
 
     private XaStatements Statements => connection.Statements;
 
     /// <summary>False if a transaction of BeginTransaction has only its begin or only its end in the work.</summary>
-    private bool IsNested => Statements.Savepoints.Innermost == _around;
+    private bool IsNested => Statements.Savepoints.Innermost == _enclosing;
 
     public async Task<IBranchSavepoint> SaveAsync(Savepoint savepoint)
     {
@@ -23,7 +23,7 @@ internal sealed class BranchSavepoint(XaConnection connection) : IBranchSavepoin
         Statements.Savepoints.Unit = savepoint.Unit;
         await ExecuteAsync("SAVEPOINT", () =>
         {
-            _around = Statements.Savepoints.Innermost;
+            _enclosing = Statements.Savepoints.Innermost;
             Statements.Undone.Save(_name, Statements.Count);
         }).ConfigureAwait(false);
         return this;
@@ -56,7 +56,7 @@ internal sealed class BranchSavepoint(XaConnection connection) : IBranchSavepoin
     /// Runs a savepoint statement on behalf of the connection that has an open transaction. Any other connection would
     /// wait for that transaction.
     /// </summary>
-    private async Task ExecuteAsync(string verb, Action inTurn)
+    private async Task ExecuteAsync(string verb, Action beforeExecute)
     {
         using DbCommand command = connection.CreateDriverCommand();
         string? text = command.CommandText = connection.Savepoint(verb, _name);
@@ -64,7 +64,7 @@ internal sealed class BranchSavepoint(XaConnection connection) : IBranchSavepoin
             command,
             (own, cancel) =>
             {
-                inTurn();
+                beforeExecute();
                 return text is null ? Task.FromResult(0) : own.ExecuteNonQueryAsync(cancel);
             },
             Statements.Savepoints.Innermost?.Owner ?? connection, by: null, CancellationToken.None)

@@ -10,11 +10,11 @@ namespace Ccr.Resources.Xa;
 /// <param name="owner">
 /// The connection that created the command. Null for a command from a factory, which accepts any connection.
 /// </param>
-/// <param name="lent">The driver's connection, for a command that is of the driver's class.</param>
+/// <param name="borrowed">The driver's connection, for a command that is of the driver's class.</param>
 /// <param name="showsLent">
 /// True if the command's Connection property returns the driver's connection instead of the owner.
 /// </param>
-internal sealed class ManagedStatement(IStatementOwner? owner, DbConnection? lent = null, bool showsLent = false)
+internal sealed class ManagedStatement(IStatementOwner? owner, DbConnection? borrowed = null, bool showsLent = false)
 {
     [ThreadStatic]
     private static bool s_isCancelling;
@@ -32,7 +32,7 @@ internal sealed class ManagedStatement(IStatementOwner? owner, DbConnection? len
     /// <summary>A command stays with the connection that made it.</summary>
     public DbConnection? DbConnection
     {
-        get => lent is not null && (_showsLent || s_isCancelling) ? lent : Owner?.Connection;
+        get => borrowed is not null && (_showsLent || s_isCancelling) ? borrowed : Owner?.Connection;
         set
         {
             if (_isFromFactory)
@@ -136,6 +136,6 @@ internal sealed class ManagedStatement(IStatementOwner? owner, DbConnection? len
         public StatementRoute RouteFor(ManagedStatement statement) =>
             new(_statements, connection, statement.DbTransaction);
 
-        public CommandBehavior OpensReader(CommandBehavior asked) => asked;
+        public CommandBehavior OpensReader(CommandBehavior requested) => requested;
     }
 }

@@ -11,7 +11,7 @@ namespace Ccr.Resources.Xa;
 internal sealed class SavepointStack(string database)
 {
     private readonly List<XaTransaction> _open = [];
-    private List<DbConnection>? _lent;
+    private List<DbConnection>? _borrowed;
 
     /// <summary>Set once RunInSavepointAsync has used the session.</summary>
     public UnitOfWork? Unit { get; set; }
@@ -25,15 +25,15 @@ internal sealed class SavepointStack(string database)
     /// </summary>
     public void Push(XaTransaction part)
     {
-        _lent?.RemoveAll(LentConnection.IsDisposed);
-        part.CoversOthers = _lent is [_, ..];
+        _borrowed?.RemoveAll(LentConnection.IsDisposed);
+        part.CoversOthers = _borrowed is [_, ..];
         _open.Add(part);
     }
 
-    public void Lends(DbConnection lent)
+    public void Lends(DbConnection borrowed)
     {
-        (_lent ??= []).RemoveAll(LentConnection.IsDisposed);
-        _lent.Add(lent);
+        (_borrowed ??= []).RemoveAll(LentConnection.IsDisposed);
+        _borrowed.Add(borrowed);
         Executes(owner: null);
     }
 

@@ -41,13 +41,13 @@ internal abstract class BranchKind(XaBranch branch)
     /// <summary>
     /// Queries the table of decisions for the outcome, after the response to the deciding commit was lost.
     /// </summary>
-    protected async ValueTask<AloneEnd> AskAsync(Guid action, Refusal? why, CancellationToken cancellation)
+    protected async ValueTask<AloneEnd> QueryOutcomeAsync(Guid action, Refusal? why, CancellationToken cancellation)
     {
         OutcomeQuestion question = new(branch);
-        AloneEnd? end = await question.RepeatAsync(AskOnceAsync, cancellation).ConfigureAwait(false);
+        AloneEnd? end = await question.RepeatAsync(QueryOnceAsync, cancellation).ConfigureAwait(false);
         return end ?? new AloneEnd(null, why);
 
-        async Task<AloneEnd?> AskOnceAsync(CancellationToken cancel)
+        async Task<AloneEnd?> QueryOnceAsync(CancellationToken cancel)
         {
             bool? isCommitted = await SettleAsync(action, question, cancel).ConfigureAwait(false);
             return new AloneEnd(isCommitted, why) { IsPresumed = isCommitted == false };

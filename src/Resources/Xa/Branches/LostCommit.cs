@@ -15,24 +15,24 @@ internal sealed class LostCommit(XaBranch branch, OnePhaseResult commit, long se
     private XaDialect Dialect => branch.Where.Dialect;
 
     /// <summary>Returns whether the transaction has committed, or null if the outcome is unknown.</summary>
-    public async Task<bool?> AskAsync(CancellationToken cancellation) => commit.Note.Xid == 0 ? null
-        : (await _question.RepeatAsync(AskOnceAsync, cancellation).ConfigureAwait(false))?.Committed;
+    public async Task<bool?> QueryOutcomeAsync(CancellationToken cancellation) => commit.Note.Xid == 0 ? null
+        : (await _question.RepeatAsync(QueryOnceAsync, cancellation).ConfigureAwait(false))?.Committed;
 
-    private Task<AloneEnd?> AskOnceAsync(CancellationToken cancel) =>
-        _question.OpenAsync(cancel).UseAsync(other => AskAsync(other, cancel));
+    private Task<AloneEnd?> QueryOnceAsync(CancellationToken cancel) =>
+        _question.OpenAsync(cancel).UseAsync(other => QueryOutcomeAsync(other, cancel));
 
     /// <summary>Queries the outcome once. Returns null if the transaction has not ended yet.</summary>
-    private async Task<AloneEnd?> AskAsync(DbConnection other, CancellationToken cancel)
+    private async Task<AloneEnd?> QueryOutcomeAsync(DbConnection other, CancellationToken cancel)
     {
         // A proxy can still lead to the demoted primary. That server rejects this query, because it is a standby.
         ServerLook? now = before is null ? null : await Dialect.LookAsync(other, cancel).ConfigureAwait(false);
-        TransactionFate fate = await Dialect.SettleAsync(other, commit.Note.Xid, cancel).ConfigureAwait(false);
-        if (fate == TransactionFate.InProgress)
+        TransactionFate outcome = await Dialect.SettleAsync(other, commit.Note.Xid, cancel).ConfigureAwait(false);
+        if (outcome == TransactionFate.InProgress)
         {
             return null;
         }
 
-        if (fate == TransactionFate.Committed)
+        if (outcome == TransactionFate.Committed)
         {
             await Dialect.AwaitStandbysAsync(other, cancel).ConfigureAwait(false);
         }
@@ -42,8 +42,8 @@ internal sealed class LostCommit(XaBranch branch, OnePhaseResult commit, long se
             && await Dialect.StartedAsync(other, cancel).ConfigureAwait(false) == now.Life.Started;
         return new AloneEnd(
             isPromoted
-                ? AfterPromotion(fate, now!)
-                : await WithoutPromotionAsync(other, fate, cancel).ConfigureAwait(false),
+                ? AfterPromotion(outcome, now!)
+                : await WithoutPromotionAsync(other, outcome, cancel).ConfigureAwait(false),
             null);
     }
 
@@ -52,17 +52,18 @@ internal sealed class LostCommit(XaBranch branch, OnePhaseResult commit, long se
     /// the transaction's ID. A standby that has not replayed them also lacks the commit, whatever status the ID has
     /// there.
     /// </summary>
-    private bool? AfterPromotion(TransactionFate fate, ServerLook now) => fate == TransactionFate.Unknown ? null
-        : fate == TransactionFate.Committed && now.Replayed >= commit.Position;
+    private bool? AfterPromotion(TransactionFate outcome, ServerLook now) => outcome == TransactionFate.Unknown ? null
+        : outcome == TransactionFate.Committed && now.Replayed >= commit.Position;
 
     /// <summary>
     /// An ID that never reached the disk is assigned again after a crash, or by a copy. Another transaction may then
     /// have committed with it. An ID that is still unassigned after a crash belongs to a transaction that was lost.
     /// </summary>
-    private async Task<bool?> WithoutPromotionAsync(DbConnection other, TransactionFate fate, CancellationToken cancel)
+    private async Task<bool?> WithoutPromotionAsync(
+        DbConnection other, TransactionFate outcome, CancellationToken cancel)
     {
         TimeSpan since = branch.Where.Time.GetElapsedTime(sent);
-        return fate switch
+        return outcome switch
         {
             TransactionFate.Committed =>
                 await Dialect.IsSameLifeAsync(other, commit.Life, since, cancel).ConfigureAwait(false) ? true : null,

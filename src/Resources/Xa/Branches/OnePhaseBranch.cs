@@ -189,8 +189,8 @@ internal sealed partial class OnePhaseBranch(XaBranch branch, OutcomeTable table
         }
 
         await Branch.ReleaseAsync(isClean: isCommitted is not null).ConfigureAwait(false);
-        return isCommitted is null && action is { } asked
-            ? await AskAsync(asked, why, CancellationToken.None).ConfigureAwait(false)
+        return isCommitted is null && action is { } decisionKey
+            ? await QueryOutcomeAsync(decisionKey, why, CancellationToken.None).ConfigureAwait(false)
             : new AloneEnd(isCommitted, why);
     }
 

@@ -35,13 +35,14 @@ internal sealed partial class TwoPhaseBranch
             case OnePhaseOutcome.RolledBack:
                 return new AloneEnd(false, Of(AfterRefusal(result), result.Exception));
             default:
-                return await AskAsync(action, Of(result.Refusal, result.Exception), cancellation).ConfigureAwait(false);
+                return await QueryOutcomeAsync(action, Of(result.Refusal, result.Exception), cancellation)
+                    .ConfigureAwait(false);
         }
     }
 
     protected override async Task<bool?> SettleAsync(Guid action, OutcomeQuestion question, CancellationToken cancel) =>
-        Branch.Action?.AtManager.Standalone is { } standalone
-            ? await standalone.SettleAsync(Database.Name, action).ConfigureAwait(false)
+        Branch.Action?.AtManager.Standalone is { } identity
+            ? await identity.SettleAsync(Database.Name, action).ConfigureAwait(false)
             : await question.OpenAsync(cancel).UseAsync(other => Store.SettleAsync(other, action, cancel))
                 .ConfigureAwait(false);
 

@@ -37,7 +37,8 @@ internal sealed partial class TwoPhaseBranch
             OnePhaseOutcome.Committed => AloneEnd.Done,
             OnePhaseOutcome.RolledBack => new AloneEnd(false, Of(result.Refusal, result.Exception)),
             _ => new AloneEnd(
-                await new LostCommit(Branch, result, sent, before).AskAsync(cancellation).ConfigureAwait(false),
+                await new LostCommit(Branch, result, sent, before).QueryOutcomeAsync(cancellation)
+                    .ConfigureAwait(false),
                 Of(result.Refusal, result.Exception)),
         };
     }
@@ -46,7 +47,7 @@ internal sealed partial class TwoPhaseBranch
     /// Queries the prepared branch's outcome on the branch's own connection. Behind a pooler, that connection may lead
     /// elsewhere by now.
     /// </summary>
-    private async ValueTask<TransactionFate> FateAsync(CancellationToken cancellation)
+    private async ValueTask<TransactionFate> QueryPreparedOutcomeAsync(CancellationToken cancellation)
     {
         if (Branch.ServerIds.Xid == 0)
         {

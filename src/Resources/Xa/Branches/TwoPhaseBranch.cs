@@ -95,7 +95,7 @@ internal sealed partial class TwoPhaseBranch(XaBranch branch, DriverUse use) : B
         {
             BranchEnd.Done => DoneEnd.Committed,
             BranchEnd.Unknown => DoneEnd.HandedOver,
-            _ => await FateAsync(cancellation).ConfigureAwait(false) switch
+            _ => await QueryPreparedOutcomeAsync(cancellation).ConfigureAwait(false) switch
             {
                 TransactionFate.Committed => await CommittedByOtherAsync(cancellation).ConfigureAwait(false),
                 TransactionFate.RolledBack => new DoneEnd(DoneOutcome.RolledBack,
@@ -121,8 +121,8 @@ internal sealed partial class TwoPhaseBranch(XaBranch branch, DriverUse use) : B
             BranchEnd.Done => DoneEnd.RolledBack,
             // A transaction that was not prepared ends with its connection.
             BranchEnd.Unknown => Branch.Stage == BranchStage.Prepared ? DoneEnd.HandedOver : DoneEnd.RolledBack,
-            _ when await FateAsync(cancellation).ConfigureAwait(false) == TransactionFate.Committed => new DoneEnd(
-                DoneOutcome.Committed, $"the prepared branch {_name} was committed by somebody else."),
+            _ when await QueryPreparedOutcomeAsync(cancellation).ConfigureAwait(false) == TransactionFate.Committed =>
+                new DoneEnd(DoneOutcome.Committed, $"the prepared branch {_name} was committed by somebody else."),
             _ => DoneEnd.RolledBack with { WasGone = true },
         };
         await Branch.ReleaseAsync(isClean: result.End == BranchEnd.Done).ConfigureAwait(false);

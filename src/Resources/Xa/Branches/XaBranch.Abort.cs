@@ -36,7 +36,7 @@ public sealed partial class XaBranch
     {
         try
         {
-            return await OpenOtherAsync(cancellation).UseAsync(AskAsync).ConfigureAwait(false);
+            return await OpenOtherAsync(cancellation).UseAsync(QueryAsync).ConfigureAwait(false);
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e) || e is OperationCanceledException)
         {
@@ -44,7 +44,7 @@ public sealed partial class XaBranch
         }
 
         // A pooler for PostgreSQL hides the session's number, so the branch's name identifies the statement there.
-        async Task<bool> AskAsync(DbConnection other) => Where.Sessions.Pins
+        async Task<bool> QueryAsync(DbConnection other) => Where.Sessions.Pins
             ? await Sql.ScalarAsync(
                 other,
                 "SELECT true FROM pg_stat_activity WHERE state = 'active' AND pid <> pg_backend_pid() "

@@ -12,7 +12,7 @@ internal static class EfCoreCaller
 {
     private const string EfCore = "Microsoft.EntityFrameworkCore.";
 
-    private static readonly string[] Between = ["Ccr.Resources.Xa.", "System.", "Npgsql."];
+    private static readonly string[] SkippedNamespaces = ["Ccr.Resources.Xa.", "System.", "Npgsql."];
 
     public static bool IsCalling => Types().Any();
 
@@ -39,6 +39,6 @@ internal static class EfCoreCaller
     /// <summary>EF Core's frames up to the first one of the application or of another library.</summary>
     private static IEnumerable<string> Types() => new StackTrace(fNeedFileInfo: false).GetFrames()
         .Select(frame => DiagnosticMethodInfo.Create(frame)?.DeclaringTypeName).OfType<string>()
-        .Where(type => !Between.Any(prefix => type.StartsWith(prefix, StringComparison.Ordinal)))
+        .Where(type => !SkippedNamespaces.Any(prefix => type.StartsWith(prefix, StringComparison.Ordinal)))
         .TakeWhile(type => type.StartsWith(EfCore, StringComparison.Ordinal));
 }

@@ -14,7 +14,7 @@ internal sealed class DeadlockDetector
     private const int SlowMs = 700;
 
     /// <summary>A victim that has not rolled back after this time loses its sessions.</summary>
-    private const int VictimMs = 400;
+    private const int VictimGraceMs = 400;
 
     /// <summary>The next waiter for the victim's row often deadlocks too, so rounds are frequent for a while.</summary>
     private const int AlertMs = 5_000, AlertPauseMs = 10;
@@ -293,7 +293,7 @@ internal sealed class DeadlockDetector
             {
                 _victims.Remove(victim);
             }
-            else if (Environment.TickCount64 - chosenAtMs >= VictimMs)
+            else if (Environment.TickCount64 - chosenAtMs >= VictimGraceMs)
             {
                 foreach (WatchedSession session in open[victim].Where(one => _observers[one.Database].IsReady))
                 {

@@ -86,8 +86,8 @@ internal sealed class TransactionPart(OpenTransaction transaction)
     /// </summary>
     public void Send(long nowMs)
     {
-        bool answers = Holds && _reports.Values.Any(one => one.Report.Asks);
-        if (!transaction.HasOtherParts || (_sent is null && Own.Length == 0 && !Asks && !answers))
+        bool reportsHolding = Holds && _reports.Values.Any(one => one.Report.Asks);
+        if (!transaction.HasOtherParts || (_sent is null && Own.Length == 0 && !Asks && !reportsHolding))
         {
             return;
         }
@@ -97,7 +97,7 @@ internal sealed class TransactionPart(OpenTransaction transaction)
         {
             Waits = Own.Length > 0,
             Asks = Asks,
-            Holds = answers,
+            Holds = reportsHolding,
             Victim = Proposal,
         };
         if (report != _sent || nowMs - _sentAtMs >= RepeatMs)

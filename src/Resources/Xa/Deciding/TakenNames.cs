@@ -16,8 +16,8 @@ internal static class TakenNames
     /// <summary>Reports a copy if the error shows that it has a branch of this name. Otherwise returns null.</summary>
     public static async Task<Refusal?> OfBranchAsync(
         AtomicAction? action, XaDatabase database, DbConnection connection, string branch, Exception? error) =>
-        action is not null && error is DbException answer && database.TwoPhase is { } dialect
-        && await dialect.IsNameTakenAsync(connection, branch, answer).ConfigureAwait(false)
+        action is not null && error is DbException serverError && database.TwoPhase is { } dialect
+        && await dialect.IsNameTakenAsync(connection, branch, serverError).ConfigureAwait(false)
             ? await ReportAsync(action, database, $"another copy of the log has the branch {branch}")
                 .ConfigureAwait(false)
             : null;
@@ -63,11 +63,11 @@ internal static class TakenNames
             return why;
         }
 
-        using CancellationTokenSource late = new(WaitMax, action.Client.Time);
+        using CancellationTokenSource deadline = new(WaitMax, action.Client.Time);
         try
         {
             ScanDatabases report = new(session.NextReference()) { Database = database.Name, CopyEvidence = evidence };
-            await action.Client.RequestAsync(session, report, late.Token).ConfigureAwait(false);
+            await action.Client.RequestAsync(session, report, deadline.Token).ConfigureAwait(false);
         }
         catch (SessionLostException)
         {

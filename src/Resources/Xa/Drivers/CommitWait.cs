@@ -47,7 +47,7 @@ internal sealed class CommitWait
         catch (Exception) when (wait.HasClosed)
         {
             cancel.ThrowIfCancellationRequested();
-            throw Late(seconds);
+            throw TimedOut(seconds);
         }
         finally
         {
@@ -76,7 +76,7 @@ internal sealed class CommitWait
         if (error is not null)
         {
             ExceptionDispatchInfo.Throw(error.InnerException is TimeoutException
-                ? Late(NpgsqlNames.CommandTimeout.ValueOf(connection) as int? ?? 0)
+                ? TimedOut(NpgsqlNames.CommandTimeout.ValueOf(connection) as int? ?? 0)
                 : error);
         }
 
@@ -87,7 +87,7 @@ internal sealed class CommitWait
         }
     }
 
-    private static TimeoutException Late(int seconds) => new(
+    private static TimeoutException TimedOut(int seconds) => new(
         $"No response arrived within {seconds} s, so the connection was closed. The server may be waiting for a lock "
         + "or for a synchronous standby.");
 

@@ -15,10 +15,10 @@ internal static class Fingerprint
     /// <summary>
     /// Removes the machine and the address. The result matches every fingerprint with the same identity.
     /// </summary>
-    public static string IdentityOf(string place) => $"{place.Split('-')[0]}--";
+    public static string IdentityOf(string fingerprint) => $"{fingerprint.Split('-')[0]}--";
 
     /// <summary>True if the fingerprint has an identity, which means that the server has responded.</summary>
-    public static bool IsKnown(string place) => !place.StartsWith('-');
+    public static bool IsKnown(string fingerprint) => !fingerprint.StartsWith('-');
 
     /// <summary>
     /// True if two fingerprints are of the same database. A copy of a server's files has the same identity, on another

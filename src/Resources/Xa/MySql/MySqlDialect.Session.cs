@@ -37,7 +37,7 @@ public sealed partial class MySqlDialect
         """;
 
     private const string NoLimit = "18446744073709551615";
-    private const int ReplicaLooks = 40, NoSavepoint = 1305;
+    private const int ReplicaChecksMax = 40, NoSavepoint = 1305;
     private static readonly TimeSpan ReplicaPause = TimeSpan.FromMilliseconds(50);
 
     /// <summary>InnoDB drops all savepoints when it rolls a transaction back, as after a deadlock.</summary>
@@ -58,9 +58,9 @@ public sealed partial class MySqlDialect
     {
         HashSet<(long Id, string Statement)> waiting =
             [.. await CommittingAsync(connection, cancel).ConfigureAwait(false)];
-        for (int looks = 0; waiting.Count > 0; looks++)
+        for (int checks = 0; waiting.Count > 0; checks++)
         {
-            if (looks == ReplicaLooks)
+            if (checks == ReplicaChecksMax)
             {
                 throw new ExplainedException(
                     RefusalCode.RetryLater, "An XA COMMIT is still waiting, probably for a semi-synchronous replica.");

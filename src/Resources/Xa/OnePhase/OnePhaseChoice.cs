@@ -172,7 +172,7 @@ internal sealed class OnePhaseChoice(AtomicAction action, XaDatabase database) :
         ulong number = await NumberForAsync(other.Name, cancellation).ConfigureAwait(false);
         try
         {
-            ulong? origin = action.AtManager.Standalone is not { } standalone ? null : await standalone
+            ulong? origin = action.AtManager.Standalone is not { } identity ? null : await identity
                 .ListAsync(database.Registration?.Definition, number, other.Registration!.Definition, cancellation)
                 .ConfigureAwait(false);
             return name with { DecidedBy = database.Decider.InNames(number), DeciderOrigin = origin };

@@ -33,7 +33,7 @@ internal sealed partial class OutcomeTable
     public bool IsNeeded { get; set; }
 
     /// <summary>Why the database could not decide at the last check, or null.</summary>
-    public string? Objection => _state?.WhyNot;
+    public string? CannotDecideReason => _state?.WhyNot;
 
     /// <summary>Called with each new reason why the database cannot decide.</summary>
     public Action<string>? OnObjection { get; set; }
@@ -46,8 +46,8 @@ internal sealed partial class OutcomeTable
     /// <summary>
     /// Checks again, and returns why the database still cannot decide, or null. The health report uses this.
     /// </summary>
-    public async Task<string?> ObjectionAsync(CancellationToken cancel) => Objection is null ? null
-        : (await UseAsync(BranchMode.ReadWrite, (c, late) => ProvideAsync(c, late).AsTask(), cancel)
+    public async Task<string?> ObjectionAsync(CancellationToken cancel) => CannotDecideReason is null ? null
+        : (await UseAsync(BranchMode.ReadWrite, (c, deadline) => ProvideAsync(c, deadline).AsTask(), cancel)
             .ConfigureAwait(false)).WhyNot;
 
     /// <summary>
@@ -64,7 +64,7 @@ internal sealed partial class OutcomeTable
         using SemaphoreLease turn = await _checking.EnterAsync(cancel).ConfigureAwait(false);
         if (IsCheckDue)
         {
-            string? before = Objection;
+            string? before = CannotDecideReason;
             DeciderState now = _state = await CheckAsync(connection, cancel).ConfigureAwait(false);
             Volatile.Write(ref _checkAtMs, database.Time.NowMs() + (now.Number == 0 ? RetryMs : CheckMs));
             if (now.WhyNot is { } why && why != before)
@@ -87,7 +87,8 @@ internal sealed partial class OutcomeTable
                     && await ErrorOfAsync(create, BranchMode.ReadWrite).ConfigureAwait(false) is { } error
                     && await ErrorOfAsync(probe, BranchMode.ReadOnly).ConfigureAwait(false) is not null)
                 {
-                    return await ObjectAsync(error, $" As the database's owner, run: {create}").ConfigureAwait(false);
+                    return await CannotDecideAsync(error, $" As the database's owner, run: {create}")
+                        .ConfigureAwait(false);
                 }
             }
 
@@ -110,10 +111,10 @@ internal sealed partial class OutcomeTable
         }
         catch (DbException e) when (connection.State == ConnectionState.Open && !cancel.IsCancellationRequested)
         {
-            return await ObjectAsync(e, "").ConfigureAwait(false);
+            return await CannotDecideAsync(e, "").ConfigureAwait(false);
         }
 
-        async Task<DeciderState> ObjectAsync(DbException error, string advice)
+        async Task<DeciderState> CannotDecideAsync(DbException error, string advice)
         {
             // This throws if the cause is a broken connection, because the next connection may work.
             await database.Engine.RequirePrimaryAsync(connection, cancel).ConfigureAwait(false);

@@ -87,26 +87,26 @@ internal sealed partial class OutcomeTable(XaDatabase database, DecisionDialect 
         (bool isDecider, bool? commits) = await UseAsync(BranchMode.ReadOnly, ReadAsync, cancel).ConfigureAwait(false);
         return !isDecider ? null
             : commits is not null || hasEnded ? commits == true
-            : await UseAsync(BranchMode.ReadWrite, FenceAsync, cancel).ConfigureAwait(false);
+            : await UseAsync(BranchMode.ReadWrite, WriteAbortMarkerAsync, cancel).ConfigureAwait(false);
 
-        async Task<(bool, bool?)> ReadAsync(DbConnection connection, CancellationToken late)
+        async Task<(bool, bool?)> ReadAsync(DbConnection connection, CancellationToken deadline)
         {
-            if (await QueryIfSetUpAsync(connection, Statements.ReadOrigin(number), late).ConfigureAwait(false)
+            if (await QueryIfSetUpAsync(connection, Statements.ReadOrigin(number), deadline).ConfigureAwait(false)
                 is not [string origin])
             {
                 return (false, null);
             }
 
             // A commit is true in every copy.
-            List<string> rows = await QueryAsync(connection, Statements.Read(action), late).ConfigureAwait(false);
+            List<string> rows = await QueryAsync(connection, Statements.Read(action), deadline).ConfigureAwait(false);
             return rows is [string row] ? (true, row == "1")
-                : origin == await OriginAsync(connection, late).ConfigureAwait(false) ? (true, null)
+                : origin == await OriginAsync(connection, deadline).ConfigureAwait(false) ? (true, null)
                 : throw new IOException("It has been copied or moved, and may lack the decision.");
         }
 
-        async Task<bool?> FenceAsync(DbConnection connection, CancellationToken late)
+        async Task<bool?> WriteAbortMarkerAsync(DbConnection connection, CancellationToken deadline)
         {
-            (bool isSame, bool? found) = await ReadAsync(connection, late).ConfigureAwait(false);
+            (bool isSame, bool? found) = await ReadAsync(connection, deadline).ConfigureAwait(false);
             if (!isSame || found is not null)
             {
                 return found; // this connection may lead elsewhere
@@ -114,14 +114,14 @@ internal sealed partial class OutcomeTable(XaDatabase database, DecisionDialect 
 
             try
             {
-                await WriteAsync(connection, Statements.Decide(action, number, false, UnixSeconds), late)
+                await WriteAsync(connection, Statements.Decide(action, number, false, UnixSeconds), deadline)
                     .ConfigureAwait(false);
                 return false;
             }
             catch (DbException e)
             {
                 // Firebird also reports a duplicate key for a row that is not committed.
-                return (await ReadAsync(connection, late).ConfigureAwait(false)).Item2
+                return (await ReadAsync(connection, deadline).ConfigureAwait(false)).Item2
                     ?? throw new IOException($"The deciding transaction may still be open. {e.Message}", e);
             }
         }
@@ -133,7 +133,7 @@ internal sealed partial class OutcomeTable(XaDatabase database, DecisionDialect 
         string query = Statements.ReadOld(logHash, UnixSeconds - (long)DecisionTable.Kept.TotalSeconds);
         return _state is not { Number: not 0 } ? [] :
         [
-            .. (await UseAsync(BranchMode.ReadOnly, (c, late) => QueryIfSetUpAsync(c, query, late), cancel)
+            .. (await UseAsync(BranchMode.ReadOnly, (c, deadline) => QueryIfSetUpAsync(c, query, deadline), cancel)
                 .ConfigureAwait(false)).Select(Guid.Parse),
         ];
     }
@@ -147,7 +147,8 @@ internal sealed partial class OutcomeTable(XaDatabase database, DecisionDialect 
         int deleted = 0;
         foreach (Guid[] some in actions.Chunk(DeletedAtOnce))
         {
-            await UseAsync(BranchMode.ReadWrite, (c, late) => WriteAsync(c, Statements.Delete(some), late), cancel)
+            await UseAsync(
+                    BranchMode.ReadWrite, (c, deadline) => WriteAsync(c, Statements.Delete(some), deadline), cancel)
                 .ConfigureAwait(false);
             deleted += some.Length;
         }
@@ -170,17 +171,17 @@ internal sealed partial class OutcomeTable(XaDatabase database, DecisionDialect 
 
         async Task<T> RunAsync()
         {
-            using Deadline late = new(UseTimeout, database.Time, cancel);
+            using Deadline deadline = new(UseTimeout, database.Time, cancel);
 
             // A branch that has lost the write lock keeps its place in the queue, and may be waiting for recovery.
             (DbConnection connection, PoolTicket? ticket) =
                 dialect.HasOneWriter && mode == BranchMode.ReadWrite && Writer?.Local!.HoldsWriteLock() != false
-                ? await database.Pool.OpenAsync(new object(), late.Token).ConfigureAwait(false)
-                : (await database.Pool.Driver.OpenUnpooledAsync(late.Token).ConfigureAwait(false), null!);
+                ? await database.Pool.OpenAsync(new object(), deadline.Token).ConfigureAwait(false)
+                : (await database.Pool.Driver.OpenUnpooledAsync(deadline.Token).ConfigureAwait(false), null!);
             bool isClean = false;
             try
             {
-                T result = await use(connection, late.Token).ConfigureAwait(false);
+                T result = await use(connection, deadline.Token).ConfigureAwait(false);
                 isClean = true;
                 return result;
             }

@@ -147,8 +147,8 @@ internal sealed class DriverPool
         // MySql.Data cannot close a connection in an XA transaction, and other drivers may have no way to clear.
         if (_database.Engine.EndOwnSession is { } sql)
         {
-            using CancellationTokenSource late = new(EndSessionTimeout, _database.Time);
-            await Sql.CommitAsync(connection, sql, late.Token).ConfigureAwait(false);
+            using CancellationTokenSource deadline = new(EndSessionTimeout, _database.Time);
+            await Sql.CommitAsync(connection, sql, deadline.Token).ConfigureAwait(false);
         }
     }
 

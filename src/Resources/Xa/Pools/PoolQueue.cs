@@ -222,7 +222,7 @@ internal sealed partial class PoolQueue(DriverPool driver)
     private async Task WaitUntilAsync(PoolTicket ticket, long untilMs, CancellationToken cancellation)
     {
         Task admitted = ticket.Admitted!.Task;
-        for (bool isLate = false; !isLate;)
+        for (bool hasTimedOut = false; !hasTimedOut;)
         {
             TimeSpan pause = TimeSpan.FromMilliseconds(Math.Clamp(untilMs - NowMs, 0, ConnectStallMs));
             await admitted.WaitAsync(pause, driver.Time, cancellation)
@@ -235,7 +235,7 @@ internal sealed partial class PoolQueue(DriverPool driver)
             lock (OpenTransaction.Lock)
             {
                 Admit(); // the connects may have stalled
-                if (isLate = NowMs >= untilMs)
+                if (hasTimedOut = NowMs >= untilMs)
                 {
                     AdmitIfRoom(ticket);
                 }

@@ -77,8 +77,8 @@ internal sealed class CommandSender : CommitSender
 
         // The call is asynchronous even for a blocking caller. In a synchronous call, Npgsql delays all statements but
         // the first.
-        Task<DbDataReader> asked = _batch.ExecuteReaderAsync(CancellationToken.None);
-        return ReadAsync(_blocks ? new(Blocking.Run(new ValueTask<DbDataReader>(asked))) : new(asked));
+        Task<DbDataReader> executing = _batch.ExecuteReaderAsync(CancellationToken.None);
+        return ReadAsync(_blocks ? new(Blocking.Run(new ValueTask<DbDataReader>(executing))) : new(executing));
     }
 
     /// <summary>A driver without batches takes two round trips.</summary>
@@ -109,16 +109,16 @@ internal sealed class CommandSender : CommitSender
     }
 
     /// <summary>Waits for all results, because the last one has the error of the commit.</summary>
-    private async Task ReadAsync(ValueTask<DbDataReader> asked)
+    private async Task ReadAsync(ValueTask<DbDataReader> executing)
     {
-        DbDataReader reader = await asked.ConfigureAwait(false);
+        DbDataReader reader = await executing.ConfigureAwait(false);
         await using (reader.ConfigureAwait(false))
         {
             do
             {
                 if (_blocks ? reader.Read() : await reader.ReadAsync(CancellationToken.None).ConfigureAwait(false))
                 {
-                    Take(reader);
+                    StoreRow(reader);
                 }
             }
             while (_blocks
@@ -128,7 +128,7 @@ internal sealed class CommandSender : CommitSender
     }
 
     /// <summary>Stores the whole row in <see cref="CommitSender.Values"/>, or nothing after an error.</summary>
-    private void Take(DbDataReader row)
+    private void StoreRow(DbDataReader row)
     {
         List<string?> values = new(row.FieldCount);
         for (int column = 0; column < row.FieldCount; column++)

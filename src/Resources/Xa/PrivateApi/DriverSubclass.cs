@@ -27,29 +27,29 @@ internal sealed class DriverSubclass(DriverSubclass.Maker command, DriverSubclas
     private static readonly string[] Accessors =
         ["get_DbConnection", "set_DbConnection", "get_DbTransaction", "set_DbTransaction"];
 
-    internal delegate IDriverStatement Maker(DbConnection lent, ManagedStatement statement);
+    internal delegate IDriverStatement Maker(DbConnection borrowed, ManagedStatement statement);
 
     /// <summary>
     /// Returns the subclasses for a driver. Null if its classes are sealed or missing, or if no code can be generated
     /// (native AOT).
     /// </summary>
-    public static DriverSubclass? For(DbConnection lent) =>
-        Known.GetValue(lent.GetType(), static type => new Lazy<DriverSubclass?>(() => Generate(type))).Value;
+    public static DriverSubclass? For(DbConnection borrowed) =>
+        Known.GetValue(borrowed.GetType(), static type => new Lazy<DriverSubclass?>(() => Generate(type))).Value;
 
     /// <summary>
     /// Creates a command. Its Connection property returns the owner, or the driver's connection for programs that cast
     /// it to Npgsql's class.
     /// </summary>
-    public DbCommand CreateCommand(IStatementOwner owner, DbConnection lent, bool showsLent)
+    public DbCommand CreateCommand(IStatementOwner owner, DbConnection borrowed, bool showsLent)
     {
-        ManagedStatement statement = new(owner, lent, showsLent);
-        return (DbCommand)(statement.Driver = command(lent, statement));
+        ManagedStatement statement = new(owner, borrowed, showsLent);
+        return (DbCommand)(statement.Driver = command(borrowed, statement));
     }
 
-    public DbBatch CreateBatch(IStatementOwner owner, DbConnection lent)
+    public DbBatch CreateBatch(IStatementOwner owner, DbConnection borrowed)
     {
         ManagedStatement statement = new(owner);
-        return (DbBatch)(statement.Driver = batch(lent, statement));
+        return (DbBatch)(statement.Driver = batch(borrowed, statement));
     }
 
     [DynamicDependency(DynamicallyAccessedMemberTypes.PublicMethods, typeof(ManagedStatement))]

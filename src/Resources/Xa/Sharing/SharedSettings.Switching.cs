@@ -20,18 +20,18 @@ internal sealed partial class SharedSettings
         ConnectionSettings next, SettingEffects? effects, bool isCertain, SettingsSession session)
     {
         SettingsCatalog catalog = await sql.CatalogAsync(branch.Where, session).ConfigureAwait(false);
-        SettingEffects? called = catalog.Follow(_byLast?.Calls ?? []);
+        SettingEffects? called = catalog.Follow(_lastEffects?.Calls ?? []);
         SettingEffects? setters = catalog.Follow(effects?.Calls ?? []), calling = HasOwnDefaults ? setters : null;
         if (!isCertain && calling is null && (called is null || next == _last))
         {
-            _byLast = next == _last ? _byLast : null;
+            _lastEffects = next == _last ? _lastEffects : null;
             Executes(next, effects, callsSetter: setters is not null);
             return false;
         }
 
         (string[] byCalls, bool isComplete) = await NamesOfAsync(called, catalog, session).ConfigureAwait(false);
         (string[] byNextCalls, _) = await NamesOfAsync(calling, catalog, session).ConfigureAwait(false);
-        string[] changed = [.. _byLast?.Names ?? [], .. byCalls];
+        string[] changed = [.. _lastEffects?.Names ?? [], .. byCalls];
         string[] names =
         [
             .. Initial.Keys.Union(catalog.Names).Union(changed).Union(byNextCalls)
@@ -43,15 +43,16 @@ internal sealed partial class SharedSettings
             _withUnknown = _current;
         }
 
-        (_last, _byLast, _applied) = (null, null, actual); // if the restore fails, the values belong to no connection
+        (_last, _lastEffects, _applied) = (null, null, actual); // after a failure, no connection owns the values
         await RestoreAsync(next, actual, IsMadeNext, session).ConfigureAwait(false);
         _current = next.Session ?? _current;
         Executes(next, effects, callsSetter: setters is not null);
         return true;
 
-        bool IsLocal(string name) => _byLast?.Locals.Contains(name) == true || called?.Locals.Contains(name) == true
+        bool IsLocal(string name) =>
+            _lastEffects?.Locals.Contains(name) == true || called?.Locals.Contains(name) == true
             || (called?.Names.Contains(name) == false && byCalls.Contains(name)
-                && called.Locals.Concat(_byLast!.Locals).Contains(SettingEffects.Computed));
+                && called.Locals.Concat(_lastEffects!.Locals).Contains(SettingEffects.Computed));
 
         bool IsMadeNext(string name) => effects?.Names.Contains(name) == true || setters?.Names.Contains(name) == true;
 
@@ -84,19 +85,19 @@ internal sealed partial class SharedSettings
 
         string[] names = [.. actual.Keys];
         Values values = next.Session ?? actual;
-        LentSettings? lent = next == _lent?.Settings ? _lent : null;
-        lent?.Inherit(SetByConnections, actual);
+        BorrowedSettings? borrowed = next == _borrowed?.Settings ? _borrowed : null;
+        borrowed?.Inherit(SetByConnections, actual);
         Values wanted = names.ToDictionary(name => name, name =>
-            next.Own.TryGetValue(name, out object? value) || lent?.Inherited.TryGetValue(name, out value) == true
+            next.Own.TryGetValue(name, out object? value) || borrowed?.Inherited.TryGetValue(name, out value) == true
             || values.TryGetValue(name, out value)
                 ? value
                 : Initial[name]);
         _inherited?.Apply(next, wanted, name => !next.Own.ContainsKey(name) && !isMadeNext(name), HasProgramsDefault);
         if (Array.FindAll(names, name => !Equals(wanted[name], actual[name])) is [_, ..] different)
         {
-            if (lent is null)
+            if (borrowed is null)
             {
-                _lent?.ThrowIfOverwritten(different, branch.Database);
+                _borrowed?.ThrowIfOverwritten(different, branch.Database);
             }
 
             await sql.WriteAsync(session, different, wanted).ConfigureAwait(false);
@@ -106,7 +107,8 @@ internal sealed partial class SharedSettings
 
             // The last statement may have been meant for the borrowed connection too, so it must not be undone
             // silently.
-            lent?.ThrowIfOverwritten(Array.FindAll(different, name => !next.Own.ContainsKey(name)), branch.Database);
+            borrowed?.ThrowIfOverwritten(
+                Array.FindAll(different, name => !next.Own.ContainsKey(name)), branch.Database);
         }
     }
 
@@ -121,34 +123,34 @@ internal sealed partial class SharedSettings
     private async Task<Values> RecordAsync(
         string[] names, string[] changed, Func<string, bool> isLocal, SettingsSession session)
     {
-        LentSettings? lent = _lent is { MayHaveChanged: true } ? _lent : null;
-        lent?.MayHaveChanged = lent.IsInUse;
+        BorrowedSettings? borrowed = _borrowed is { MayHaveChanged: true } ? _borrowed : null;
+        borrowed?.MayHaveChanged = borrowed.IsInUse;
         Values actual = await ReadAsync(session, names).ConfigureAwait(false);
         string[] unseen = [.. names.Except(Initial.Keys).Except(changed)];
-        object?[] nonDefault = lent is not null && unseen is [_, ..]
+        object?[] nonDefault = borrowed is not null && unseen is [_, ..]
             ? await sql.FindChangedAsync(session, unseen).ConfigureAwait(false)
             : [];
         foreach ((string name, object? value) in actual)
         {
             bool differs =
                 _applied is not null && _applied.TryGetValue(name, out object? before) && !Equals(before, value);
-            if (lent is not null && !changed.Contains(name) && (differs || nonDefault.Contains(name)))
+            if (borrowed is not null && !changed.Contains(name) && (differs || nonDefault.Contains(name)))
             {
                 Initial.TryAdd(name, null);
-                lent.Settings.Own[name] = value;
-                (_inherited ??= new(branch)).Add(lent.Settings, name, value, isLocal: false);
+                borrowed.Settings.Own[name] = value;
+                (_inherited ??= new(branch)).Add(borrowed.Settings, name, value, isLocal: false);
             }
             else
             {
                 // A routine need not have set what it names, and another connection's value must not become a default.
                 bool isNamed = _last == _managed && _applied?.ContainsKey(name) == true
-                    ? _byLast?.Names.Contains(name) == true
+                    ? _lastEffects?.Names.Contains(name) == true
                     : changed.Contains(name);
                 Record(name, value, differs || isNamed, isLocal);
             }
         }
 
-        _lent?.PassOn();
+        _borrowed?.PassOn();
         return actual;
     }
 
@@ -175,7 +177,7 @@ internal sealed partial class SharedSettings
             Initial[name] = value;
             SetByConnections.Remove(name);
             _inherited?.Remove(name);
-            _lent?.Inherited.Remove(name);
+            _borrowed?.Inherited.Remove(name);
             lock (Idle)
             {
                 Sessions.ForEach(other => other.Remove(name));

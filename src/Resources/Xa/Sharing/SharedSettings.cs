@@ -14,11 +14,11 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
     private readonly ConnectionSettings _managed = new();
     private List<Values>? _idle;
     private InheritedSettings? _inherited;
-    private LentSettings? _lent;
+    private BorrowedSettings? _borrowed;
     private Values? _current;
     private Values? _applied;
     private ConnectionSettings? _last;
-    private SettingEffects? _byLast;
+    private SettingEffects? _lastEffects;
     private bool _isUsedDirectly;
 
     /// <summary>The sessions of closed connections. The lock on this list also guards <see cref="Sessions"/>.</summary>
@@ -72,7 +72,7 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
             }
 
             connection.IsOpen = true;
-            _lent?.Opens(connection.Session!);
+            _borrowed?.Opens(connection.Session!);
         }
     }
 
@@ -91,22 +91,22 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
     /// </summary>
     public void Lend(DbConnection copy)
     {
-        _lent ??= new();
-        if (!_lent.IsInUse)
+        _borrowed ??= new();
+        if (!_borrowed.IsInUse)
         {
-            _lent.Inherited.Clear();
+            _borrowed.Inherited.Clear();
         }
 
-        bool mustRead = _byLast is { Names.Count: > 0 } || _lent.Settings.Own.Count > 0
-            || (_lent.Heir is not null && !_lent.IsInUse)
+        bool mustRead = _lastEffects is { Names.Count: > 0 } || _borrowed.Settings.Own.Count > 0
+            || (_borrowed.NextSession is not null && !_borrowed.IsInUse)
             || (_applied is null && DriverInternals.HasInitializer(branch.Where.Source));
-        if ((mustRead || _byLast is not null) && DriverTraits.IsExecuting(branch.Connection.Inner) != true)
+        if ((mustRead || _lastEffects is not null) && DriverTraits.IsExecuting(branch.Connection.Inner) != true)
         {
-            Blocking.Run(SwitchAsync(_lent.Settings, null, mustRead, SessionOf(blocks: true, default)));
+            Blocking.Run(SwitchAsync(_borrowed.Settings, null, mustRead, SessionOf(blocks: true, default)));
         }
 
-        _lent.Inherit(SetByConnections, _applied);
-        _lent.Add(copy);
+        _borrowed.Inherit(SetByConnections, _applied);
+        _borrowed.Add(copy);
     }
 
     /// <summary>
@@ -117,13 +117,14 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
     {
         ConnectionSettings next = owner?.Settings ?? _managed;
         _current ??= next.Session;
-        bool isTracking = _byLast is { Names.Count: > 0 } || _applied is not null;
+        bool isTracking = _lastEffects is { Names.Count: > 0 } || _applied is not null;
         bool isCertain = (next != _managed && next.Session != _current)
             || (next != _last && isTracking)
-            || (_lent is { } lent && (lent.MayHaveChanged || lent.Heir is not null) && (next != _managed || isTracking))
+            || (_borrowed is { } borrowed && (borrowed.MayHaveChanged || borrowed.NextSession is not null)
+                && (next != _managed || isTracking))
             || (next != _managed && effects is { Names.Count: > 0 } && HasOtherDefaults
                 && !effects.Names.All(Initial.ContainsKey));
-        if (!isCertain && (next == _last || _byLast is null)
+        if (!isCertain && (next == _last || _lastEffects is null)
             && !(next != _managed && effects is { Calls.Count: > 0 } && HasOwnDefaults))
         {
             Executes(next, effects);
@@ -147,13 +148,13 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
     /// same setting next.
     /// </summary>
     public ValueTask<bool> ExecutedAsync(bool blocks, CancellationToken cancel) =>
-        _byLast is not null && _lent is { IsInUse: true }
-            ? SwitchAsync(_lent.Settings, null, _byLast.Names.Count > 0, SessionOf(blocks, cancel))
+        _lastEffects is not null && _borrowed is { IsInUse: true }
+            ? SwitchAsync(_borrowed.Settings, null, _lastEffects.Names.Count > 0, SessionOf(blocks, cancel))
             : default;
 
     /// <summary>False if the session may have another connection's value of this setting after the commit.</summary>
     public bool KeepsValueOf(ConnectionSettings connection, string name) =>
-        (_last == connection || (sql.IsTransactional && _byLast is null)) && _lent is null
+        (_last == connection || (sql.IsTransactional && _lastEffects is null)) && _borrowed is null
         && !_managed.Own.ContainsKey(name) && _inherited?.IsMadeByOther(connection, name) != true;
 
     public SettingsSession SessionOf(bool blocks, CancellationToken cancel) =>
@@ -174,7 +175,7 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
         _isUsedDirectly |= connection == _managed;
         if (effects is not null && effects.Names.Count + effects.Calls.Count > 0)
         {
-            (_byLast ??= new()).Add(effects);
+            (_lastEffects ??= new()).Add(effects);
         }
     }
 }

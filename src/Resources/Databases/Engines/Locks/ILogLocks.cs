@@ -17,7 +17,7 @@ internal interface ILogLocks
     Task<string> OpenAsync(CancellationToken cancel);
 
     /// <summary>Takes a lock until the connection ends, if it is free.</summary>
-    Task<bool> TryKeepAsync(string name, CancellationToken cancel);
+    Task<bool> TryLockForSessionAsync(string name, CancellationToken cancel);
 
     /// <summary>Takes a lock until <see cref="ReleaseAsync"/>, if it is free.</summary>
     Task<bool> TryHoldAsync(string name, CancellationToken cancel);

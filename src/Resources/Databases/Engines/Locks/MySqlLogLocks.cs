@@ -19,11 +19,11 @@ internal sealed class MySqlLogLocks(DbConnection connection, LogIdentity log, st
     /// <summary>
     /// Takes the session's marker lock again in the same statement, because a proxy may have moved the connection.
     /// </summary>
-    public async Task<bool> TryKeepAsync(string name, CancellationToken cancel) =>
+    public async Task<bool> TryLockForSessionAsync(string name, CancellationToken cancel) =>
         await Sql.RowsAsync(connection, $"SELECT {Mark}, GET_LOCK({NameOf(name)}, 0)", row => row.Number(1), cancel)
             .ConfigureAwait(false) is [1];
 
-    public Task<bool> TryHoldAsync(string name, CancellationToken cancel) => TryKeepAsync(name, cancel);
+    public Task<bool> TryHoldAsync(string name, CancellationToken cancel) => TryLockForSessionAsync(name, cancel);
 
     public Task ReleaseAsync(string name, CancellationToken cancel) =>
         Sql.ScalarAsync(connection, $"SELECT RELEASE_LOCK({NameOf(name)})", cancel);

@@ -18,7 +18,7 @@ internal sealed class PostgreSqlLogLocks(DbConnection connection, LogIdentity lo
         return $"{await Sql.ScalarAsync(connection, "SELECT current_user::text", cancel).ConfigureAwait(false)}";
     }
 
-    public async Task<bool> TryKeepAsync(string name, CancellationToken cancel) => await Sql.ScalarAsync(
+    public async Task<bool> TryLockForSessionAsync(string name, CancellationToken cancel) => await Sql.ScalarAsync(
         connection, $"SELECT pg_try_advisory_lock_shared({KeyOf(start)}) AND pg_try_advisory_lock({KeyOf(name)})",
         cancel).ConfigureAwait(false) is true;
 

@@ -9,12 +9,12 @@ internal static class PostgreSqlSwitchover
     private const string Timeline = "SELECT left(pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_lsn()), 8)";
 
     /// <summary>Returns the server's timeline, or 0 if the server rejects the WAL functions.</summary>
-    public static long TimelineOf(Func<string, string> ask) =>
-        long.TryParse(ask(Timeline), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out long number)
+    public static long TimelineOf(Func<string, string> query) =>
+        long.TryParse(query(Timeline), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out long number)
             ? number
             : 0;
 
-    public static bool FollowsShutdown(long timeline, Func<string, string> ask) =>
-        ask(PostgreSqlShutdown.MayRead) == "true"
-        && PostgreSqlShutdown.Parse(ask(PostgreSqlShutdown.LastReplayed))?.Timeline == timeline;
+    public static bool FollowsShutdown(long timeline, Func<string, string> query) =>
+        query(PostgreSqlShutdown.MayRead) == "true"
+        && PostgreSqlShutdown.Parse(query(PostgreSqlShutdown.LastReplayed))?.Timeline == timeline;
 }

@@ -32,19 +32,19 @@ internal sealed class OutagePoll(StandaloneRecovery recovery, SqlDatabase databa
 
     /// <summary>Polls, and ends the sessions of the processes that have stopped polling.</summary>
     public Task RunAsync(CancellationToken cancel) =>
-        NoteAsync(() => recovery.Sessions.EndSilentAsync(database, isPolling: true, cancel));
+        TrackAsync(() => recovery.Sessions.EndSilentAsync(database, isPolling: true, cancel));
 
     /// <summary>
     /// Only restores the polling session. A failure stops no transaction, because no outcome depends on that session.
     /// </summary>
     public async Task RestoreAsync(CancellationToken cancel)
     {
-        using Deadline late = new(DatabaseLimits.Patience, recovery.Time, cancel);
-        await NoteAsync(() => recovery.Sessions.ReadPollersAsync(database, isPolling: true, late.Token))
+        using Deadline deadline = new(DatabaseLimits.Patience, recovery.Time, cancel);
+        await TrackAsync(() => recovery.Sessions.ReadPollersAsync(database, isPolling: true, deadline.Token))
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private async Task NoteAsync(Func<Task> poll)
+    private async Task TrackAsync(Func<Task> poll)
     {
         (long before, long began) = (SentAtMs, recovery.Time.NowMs());
         await poll().ConfigureAwait(false);

@@ -14,10 +14,10 @@ namespace Ccr.Resources.Databases;
 /// </summary>
 internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag) : IStandaloneIdentity
 {
-    private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(1), OriginLasts = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(1), OriginCheckInterval = TimeSpan.FromSeconds(1);
 
-    private readonly ConcurrentDictionary<string, Deciding> _deciders = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<SqlDatabase, bool> _ofOnePhase = [];
+    private readonly ConcurrentDictionary<string, DeciderState> _deciders = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<SqlDatabase, bool> _onePhaseParticipants = [];
     private readonly long _since = recovery.Time.GetTimestamp();
     private volatile bool _hasOldOrigin;
 
@@ -41,7 +41,8 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
     public AtomicActionId Begin() => recovery.Begin();
 
     public void End(AtomicActionId action, bool mayHaveBranches) => recovery.End(
-        action, mayHaveBranches ? _deciders.Values.SelectMany(one => one.Listed.Keys).Union(_ofOnePhase.Keys) : []);
+        action,
+        mayHaveBranches ? _deciders.Values.SelectMany(one => one.Listed.Keys).Union(_onePhaseParticipants.Keys) : []);
 
     public async ValueTask<ulong> ListAsync(
         CcrDatabase? decider, ulong number, CcrDatabase database, CancellationToken cancellation)
@@ -50,20 +51,20 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
         {
             // A one-phase database decides. Its own table stores its origin, and only this process deletes those
             // decisions.
-            _ofOnePhase.TryAdd(recovery.Add(database), true);
+            _onePhaseParticipants.TryAdd(recovery.Add(database), true);
             recovery.SweepLater(this);
             return 0;
         }
 
         (SqlDatabase deciding, SqlDatabase listed) = (recovery.Add(decider), recovery.Add(database));
-        Deciding state = _deciders.GetOrAdd(
+        DeciderState state = _deciders.GetOrAdd(
             decider.Name, static (_, one) => new(one.deciding, one.Time.GetTimestamp()), (deciding, recovery.Time));
         if (!state.Listed.ContainsKey(listed) || state.Number != number)
         {
             // The statements continue for the other callers when this caller is cancelled.
             await AddAsync(state, number, listed).WaitAsync(cancellation).ConfigureAwait(false);
         }
-        else if (Volatile.Read(ref state.CheckedAt) is var at && recovery.Time.GetElapsedTime(at) > OriginLasts
+        else if (Volatile.Read(ref state.CheckedAt) is var at && recovery.Time.GetElapsedTime(at) > OriginCheckInterval
             && Interlocked.CompareExchange(ref state.CheckedAt, recovery.Time.GetTimestamp(), at) == at)
         {
             _ = CheckOriginAsync(state);
@@ -77,28 +78,28 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
 
     public async Task<bool?> SettleAsync(string decider, Guid action)
     {
-        Deciding state = _deciders[decider];
-        using Deadline late = new(DatabaseLimits.Patience, recovery.Time);
-        return await state.Table.SettleAsync(Identity.Log, action, state.Origin, late.Token).ConfigureAwait(false);
+        DeciderState state = _deciders[decider];
+        using Deadline deadline = new(DatabaseLimits.Patience, recovery.Time);
+        return await state.Table.SettleAsync(Identity.Log, action, state.Origin, deadline.Token).ConfigureAwait(false);
     }
 
     /// <summary>Deletes this identity's old decisions from one-phase databases.</summary>
     public Task CleanUpOnePhaseAsync(IEnumerable<OutcomeTable> tables, CancellationToken stop) => new DecisionCleanup(
         AssistedName.HashOf(Identity.Log), [], tables,
-        _ => Task.FromResult<KnownDatabase[]?>([.. _ofOnePhase.Keys.Select(one => new KnownDatabase(one))]))
+        _ => Task.FromResult<KnownDatabase[]?>([.. _onePhaseParticipants.Keys.Select(one => new KnownDatabase(one))]))
         .RunAsync(stop);
 
-    private async Task AddAsync(Deciding state, ulong number, SqlDatabase database)
+    private async Task AddAsync(DeciderState state, ulong number, SqlDatabase database)
     {
-        using Deadline late = new(DatabaseLimits.Patience, recovery.Time);
+        using Deadline deadline = new(DatabaseLimits.Patience, recovery.Time);
         bool isReached = false;
         try
         {
             (ServerOrigin place, _) =
-                await new StandaloneDecisions(database).ReadOriginAsync(late.Token).ConfigureAwait(false);
+                await new StandaloneDecisions(database).ReadOriginAsync(deadline.Token).ConfigureAwait(false);
             isReached = true;
-            using SemaphoreLease turn = await state.Adding.EnterAsync(late.Token).ConfigureAwait(false);
-            await AddInTurnAsync(state, number, place, late.Token).ConfigureAwait(false);
+            using SemaphoreLease turn = await state.Adding.EnterAsync(deadline.Token).ConfigureAwait(false);
+            await AddUnderLockAsync(state, number, place, deadline.Token).ConfigureAwait(false);
             state.Listed[database] = true;
         }
         catch (Exception e) when (e is DbException or OperationCanceledException || XaDialect.IsOfDriver(e))
@@ -114,7 +115,7 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
         }
     }
 
-    private async Task AddInTurnAsync(Deciding state, ulong number, ServerOrigin place, CancellationToken cancel)
+    private async Task AddUnderLockAsync(DeciderState state, ulong number, ServerOrigin place, CancellationToken cancel)
     {
         if (state.Number == 0
             && await state.Database.Decisions!.IdAsync(state.Database.Name, cancel).ConfigureAwait(false) == number)
@@ -149,12 +150,13 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
     /// Expires this identity if the decider's origin has changed. A branch with an old origin is safe, but could need
     /// an operator after a crash.
     /// </summary>
-    private async Task CheckOriginAsync(Deciding state)
+    private async Task CheckOriginAsync(DeciderState state)
     {
         try
         {
-            using Deadline late = new(DatabaseLimits.Patience, recovery.Time);
-            if (!(await state.Table.ReadOriginAsync(late.Token).ConfigureAwait(false)).Origin.IsSameAs(state.Origin))
+            using Deadline deadline = new(DatabaseLimits.Patience, recovery.Time);
+            if (!(await state.Table.ReadOriginAsync(deadline.Token).ConfigureAwait(false))
+                .Origin.IsSameAs(state.Origin))
             {
                 _hasOldOrigin = true;
             }
@@ -165,7 +167,7 @@ internal sealed class StandaloneIdentity(StandaloneRecovery recovery, string tag
         }
     }
 
-    private sealed class Deciding(SqlDatabase database, long checkedAt)
+    private sealed class DeciderState(SqlDatabase database, long checkedAt)
     {
         public long CheckedAt = checkedAt;
 

@@ -64,7 +64,7 @@ internal sealed class StandaloneRecovery(DatabaseCatalog catalog, ILogger logger
 
     public void Start(Func<bool> hasOutage)
     {
-        catalog.Scanned = Saw;
+        catalog.Scanned = OnScanned;
         _job.Wake();
         _running = _job.RunAsync(stop => TickAsync(hasOutage(), stop), _stopping.Token);
     }
@@ -149,23 +149,23 @@ internal sealed class StandaloneRecovery(DatabaseCatalog catalog, ILogger logger
     /// <summary>Waits until the branches that are prepared now are finished, or are known to stay.</summary>
     /// <param name="hasOutage">The store is down, so no manager has scanned the databases.</param>
     /// <param name="store">The store's database. It is not waited for during an outage.</param>
-    /// <param name="enough">Ends the wait.</param>
-    public Task FinishAsync(bool hasOutage, string? store, CancellationToken enough)
+    /// <param name="timeout">Ends the wait.</param>
+    public Task FinishAsync(bool hasOutage, string? store, CancellationToken timeout)
     {
-        NoteOutage(hasOutage);
+        SetOutage(hasOutage);
         return Task.WhenAll(_watches.Values.Where(one => !hasOutage || one.Database.Name != store)
-            .Select(one => one.FinishAsync(_stopping.Token, enough)));
+            .Select(one => one.FinishAsync(_stopping.Token, timeout)));
     }
 
     /// <summary>Finishes the branches that this process has left, because there may be no other replica.</summary>
-    public async Task StopAsync(CancellationToken hurry)
+    public async Task StopAsync(CancellationToken forceStop)
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Task.WhenAll(_watches.Values.Where(one => one.HasOwn).Select(async one =>
         {
-            await one.Turn.ConfigureAwait(false);
-            await one.TurnAsync(isLast: true, hurry).ConfigureAwait(false);
+            await one.CurrentScan.ConfigureAwait(false);
+            await one.ScanOnceAsync(isLast: true, forceStop).ConfigureAwait(false);
         })).ConfigureAwait(false);
     }
 
@@ -175,7 +175,7 @@ internal sealed class StandaloneRecovery(DatabaseCatalog catalog, ILogger logger
     /// </summary>
     private bool MayHaveBranches(DatabaseDefinition one) => one.Driver.Length == 0 && !Options.IsTenant(one.Name);
 
-    private void Saw(SqlDatabase database, IReadOnlyList<PreparedBranch> shown)
+    private void OnScanned(SqlDatabase database, IReadOnlyList<PreparedBranch> shown)
     {
         if (shown.Any(IsOfApplication) && All.Contains(database))
         {
@@ -187,7 +187,7 @@ internal sealed class StandaloneRecovery(DatabaseCatalog catalog, ILogger logger
     /// <summary>Starts the scans and the sweep that are due. None of them is awaited, so none delays another.</summary>
     private Task TickAsync(bool hasOutage, CancellationToken stop)
     {
-        NoteOutage(hasOutage);
+        SetOutage(hasOutage);
         _watches.Values.ToList().ForEach(watch => watch.TickAsync(stop));
         if (_isSweepDue && _sweeping.IsCompleted && Time.NowMs() >= _sweepAtMs)
         {
@@ -198,7 +198,7 @@ internal sealed class StandaloneRecovery(DatabaseCatalog catalog, ILogger logger
         return Task.CompletedTask;
     }
 
-    private void NoteOutage(bool hasOutage)
+    private void SetOutage(bool hasOutage)
     {
         _hasOutage = hasOutage;
         foreach (DatabaseDefinition database in hasOutage ? catalog.Configured.Where(MayHaveBranches) : [])
@@ -210,13 +210,14 @@ internal sealed class StandaloneRecovery(DatabaseCatalog catalog, ILogger logger
 
     private SqlDatabase Find(CcrDatabase database)
     {
-        DatabaseDefinition asked =
+        DatabaseDefinition requested =
             new(database.Name, Options.Kinds.Find(database.Kind)!.Name, database.Connection, "", "");
         DatabaseDefinition known =
-            catalog.Definitions.FirstOrDefault(one => one.Name == asked.Name && MayHaveBranches(one)) ?? asked;
-        return known.Kind == asked.Kind && ProgramDatabases.HaveOneAddress(known, asked, Options.Drivers[known.Kind])
+            catalog.Definitions.FirstOrDefault(one => one.Name == requested.Name && MayHaveBranches(one)) ?? requested;
+        return known.Kind == requested.Kind
+            && ProgramDatabases.HaveOneAddress(known, requested, Options.Drivers[known.Kind])
             ? catalog[known]
-            : throw new IOException($"The program has another database named {asked.Name}.");
+            : throw new IOException($"The program has another database named {requested.Name}.");
     }
 
     private StandaloneWatch WatchOf(SqlDatabase database) => _watches.GetOrAdd(database, one => new(this, one, logger));

@@ -21,7 +21,7 @@ internal sealed class StandaloneWatch(StandaloneRecovery recovery, SqlDatabase d
     /// </summary>
     private volatile ConcurrentDictionary<string, string?> _results = [];
 
-    private volatile string[]? _standalone;
+    private volatile string[]? _branchesWithoutLog;
     private long _untilMs;
 
     public SqlDatabase Database => database;
@@ -29,7 +29,7 @@ internal sealed class StandaloneWatch(StandaloneRecovery recovery, SqlDatabase d
     public OutagePoll Poll { get; } = new(recovery, database);
 
     /// <summary>The last scan, with the work that has followed from it.</summary>
-    public Task Turn { get; private set; } = Task.CompletedTask;
+    public Task CurrentScan { get; private set; } = Task.CompletedTask;
 
     /// <summary>This process has left branches here.</summary>
     public bool HasOwn { get; set; }
@@ -42,21 +42,21 @@ internal sealed class StandaloneWatch(StandaloneRecovery recovery, SqlDatabase d
     {
         lock (_lock)
         {
-            return Turn = Turn.IsCompleted && recovery.Time.NowMs() < Volatile.Read(ref _untilMs)
-                ? Task.Run(() => TurnAsync(isLast: false, stop), CancellationToken.None)
-                : Turn;
+            return CurrentScan = CurrentScan.IsCompleted && recovery.Time.NowMs() < Volatile.Read(ref _untilMs)
+                ? Task.Run(() => ScanOnceAsync(isLast: false, stop), CancellationToken.None)
+                : CurrentScan;
         }
     }
 
     /// <summary>
     /// Waits for the branches without the log that one scan has listed. A living replica ends its branches in a moment.
     /// </summary>
-    public async Task FinishAsync(CancellationToken stop, CancellationToken enough)
+    public async Task FinishAsync(CancellationToken stop, CancellationToken timeout)
     {
-        for (string[]? first = null; ; await recovery.Time.DelayAsync(PollMs, enough).ConfigureAwait(false))
+        for (string[]? first = null; ; await recovery.Time.DelayAsync(PollMs, timeout).ConfigureAwait(false))
         {
-            await TickAsync(stop).WaitAsync(enough).ConfigureAwait(false);
-            if (_standalone is not { } now
+            await TickAsync(stop).WaitAsync(timeout).ConfigureAwait(false);
+            if (_branchesWithoutLog is not { } now
                 || now.Intersect(first ??= now).All(name => _results.GetValueOrDefault(name) is not null))
             {
                 return;
@@ -68,17 +68,17 @@ internal sealed class StandaloneWatch(StandaloneRecovery recovery, SqlDatabase d
     /// Scans once, and finishes the branches that are due. The last scan finishes only this process's branches,
     /// whatever their age.
     /// </summary>
-    public async Task TurnAsync(bool isLast, CancellationToken stop)
+    public async Task ScanOnceAsync(bool isLast, CancellationToken stop)
     {
         try
         {
-            using Deadline late = new(DatabaseLimits.Patience, recovery.Time, stop);
+            using Deadline deadline = new(DatabaseLimits.Patience, recovery.Time, stop);
             PreparedBranch[] branches =
-                [.. (await database.ScanAsync(late.Token).ConfigureAwait(false)).Where(recovery.IsOfApplication)];
+                [.. (await database.ScanAsync(deadline.Token).ConfigureAwait(false)).Where(recovery.IsOfApplication)];
             ConcurrentDictionary<string, string?> before = _results;
             _results = new(branches.Select(one => one.NativeName).Distinct()
                 .Select(name => KeyValuePair.Create(name, before.GetValueOrDefault(name))));
-            _standalone = [.. branches.Where(IsStandalone).Select(one => one.NativeName)];
+            _branchesWithoutLog = [.. branches.Where(IsStandalone).Select(one => one.NativeName)];
             Dictionary<UnfinishedBranch, PreparedBranch> due =
                 branches.Where(one => IsDue(one, before.ContainsKey(one.NativeName), isLast)).ToDictionary(Unfinished);
             Array.ForEach(
@@ -86,12 +86,12 @@ internal sealed class StandaloneWatch(StandaloneRecovery recovery, SqlDatabase d
                 held => EndSessionsOf(due[held]));
             if (recovery.HasOutage && !isLast)
             {
-                await Poll.RunAsync(late.Token).ConfigureAwait(false);
+                await Poll.RunAsync(deadline.Token).ConfigureAwait(false);
             }
         }
         catch (Exception)
         {
-            _standalone = null; // the health check reports the database, and the next scan starts the watch again
+            _branchesWithoutLog = null; // the health check reports the database, and a later scan restarts this watch
         }
     }
 
@@ -109,9 +109,9 @@ internal sealed class StandaloneWatch(StandaloneRecovery recovery, SqlDatabase d
         [branch.NativeName],
         async stop =>
         {
-            using Deadline late = new(DatabaseLimits.Patience, recovery.Time, stop);
+            using Deadline deadline = new(DatabaseLimits.Patience, recovery.Time, stop);
             (bool? commits, string whyNot) =
-                await recovery.Decisions.AskWithoutLogAsync(branch, late.Token).ConfigureAwait(false);
+                await recovery.Decisions.AskWithoutLogAsync(branch, deadline.Token).ConfigureAwait(false);
             return (commits, $"Its outcome is unknown: {whyNot}");
         },
         result => Report(branch, result));

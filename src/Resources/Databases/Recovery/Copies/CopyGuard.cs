@@ -16,7 +16,7 @@ internal sealed class CopyGuard(WorkerParts parts, ManagerSurroundings manager) 
     private readonly string _start = $"{Guid.NewGuid():N}";
     private readonly Lock _lock = new();
     private readonly Dictionary<string, (string Server, ServerGuard Guard)> _byName = new(StringComparer.Ordinal);
-    private readonly CancellationTokenSource _over = new();
+    private readonly CancellationTokenSource _cancelAll = new();
     private int _found;
 
     public override bool HasFoundCopy => Volatile.Read(ref _found) != 0;
@@ -83,7 +83,7 @@ internal sealed class CopyGuard(WorkerParts parts, ManagerSurroundings manager) 
             _log.StopAsCopy(
                 $"{why}. A log directory must not be copied, for example into a container image",
                 $"the database {database}");
-            _over.Cancel(); // locks on other servers could stop the copy that is allowed to go on
+            _cancelAll.Cancel(); // locks on other servers could stop the copy that is allowed to go on
         }
     }
 
@@ -97,7 +97,7 @@ internal sealed class CopyGuard(WorkerParts parts, ManagerSurroundings manager) 
         }
 
         await Task.WhenAll(all.Select(one => one.DisposeAsync().AsTask())).ConfigureAwait(false);
-        _over.Dispose();
+        _cancelAll.Dispose();
         await base.DisposeAsync().ConfigureAwait(false);
     }
 
@@ -113,7 +113,7 @@ internal sealed class CopyGuard(WorkerParts parts, ManagerSurroundings manager) 
     /// Guards a database's server, and returns the first attempt of a new guard. Returns null if the database can have
     /// no guard.
     /// </summary>
-    private Task? Add(DatabaseDefinition definition, Task turn)
+    private Task? Add(DatabaseDefinition definition, Task predecessor)
     {
         if (parts.Options.Kinds.Find(definition.Kind) is not { LogLocks: { } locks, Dialect: var dialect }
             || ServerOf(definition, dialect) is not { } server)
@@ -127,9 +127,9 @@ internal sealed class CopyGuard(WorkerParts parts, ManagerSurroundings manager) 
             ServerGuard guard = shared ?? new ServerGuard(
                 definition.Name, cancel => ConnectAsync(definition, dialect, cancel),
                 connection => locks(connection, parts.Self.Log, _start),
-                parts, why => Stop(definition.Name, why), _over.Token);
+                parts, why => Stop(definition.Name, why), _cancelAll.Token);
             _byName[definition.Name] = (server, guard);
-            return shared is null ? guard.Start(turn) : Task.CompletedTask;
+            return shared is null ? guard.Start(predecessor) : Task.CompletedTask;
         }
     }
 
@@ -180,11 +180,13 @@ internal sealed class CopyGuard(WorkerParts parts, ManagerSurroundings manager) 
             // branches again.
         }
 
-        async Task<bool> LookAsync(DatabaseKind kind, DbConnection connection, CancellationToken late)
+        async Task<bool> LookAsync(DatabaseKind kind, DbConnection connection, CancellationToken deadline)
         {
-            IReadOnlyList<PreparedBranch> shown = await kind.Dialect.ScanAsync(connection, late).ConfigureAwait(false);
-            await InspectAsync(definition.Name, shown, late).ConfigureAwait(false);
-            if (kind.Rows is { } rows && await rows.HasEpochAsync(connection, parts.Self, late).ConfigureAwait(false))
+            IReadOnlyList<PreparedBranch> shown =
+                await kind.Dialect.ScanAsync(connection, deadline).ConfigureAwait(false);
+            await InspectAsync(definition.Name, shown, deadline).ConfigureAwait(false);
+            if (kind.Rows is { } rows
+                && await rows.HasEpochAsync(connection, parts.Self, deadline).ConfigureAwait(false))
             {
                 Stop(definition.Name, $"another copy of the log has committed in start {parts.Self.Epoch} or later");
             }

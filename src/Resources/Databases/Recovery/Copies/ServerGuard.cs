@@ -11,7 +11,7 @@ namespace Ccr.Resources.Databases;
 /// </summary>
 internal sealed class ServerGuard(
     string database, Func<CancellationToken, Task<DbConnection>> connect, Func<DbConnection, ILogLocks> locksOf,
-    WorkerParts parts, Action<string> foundCopy, CancellationToken over) : IAsyncDisposable
+    WorkerParts parts, Action<string> foundCopy, CancellationToken cancelAll) : IAsyncDisposable
 {
     private const string Running = "running", Question = "question", Answer = "answer";
     private const string SameLog = "another process runs the same log";
@@ -23,7 +23,7 @@ internal sealed class ServerGuard(
     private const int ConfirmMs = 500;
 
     private readonly string _epoch = $"epoch-{parts.Self.Epoch}", _nextEpoch = $"epoch-{parts.Self.Epoch + 1}";
-    private readonly CancellationTokenSource _stopping = CancellationTokenSource.CreateLinkedTokenSource(over);
+    private readonly CancellationTokenSource _stopping = CancellationTokenSource.CreateLinkedTokenSource(cancelAll);
     private readonly AsyncSignal _wake = new();
     private readonly FailureLog _failures = DatabasesLog.FailuresOf(database, parts.Logger);
     private readonly TaskCompletionSource _checked = NewSource();
@@ -36,13 +36,13 @@ internal sealed class ServerGuard(
     public string? Role { get; private set; }
 
     /// <summary>Starts the guard. The returned task completes with the first attempt.</summary>
-    /// <param name="turn">
+    /// <param name="predecessor">
     /// The check waits for this task, so that the same one of two copies wins on every server.
     /// </param>
-    public Task Start(Task turn)
+    public Task Start(Task predecessor)
     {
         Task first = _nextAttempt.Task;
-        _running = Task.Run(() => RunAsync(turn, _stopping.Token));
+        _running = Task.Run(() => RunAsync(predecessor, _stopping.Token));
         return first;
     }
 
@@ -72,7 +72,7 @@ internal sealed class ServerGuard(
 
     private static TaskCompletionSource NewSource() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private async Task RunAsync(Task turn, CancellationToken stop)
+    private async Task RunAsync(Task predecessor, CancellationToken stop)
     {
         for (int pauseMs = 0; !stop.IsCancellationRequested;)
         {
@@ -83,7 +83,7 @@ internal sealed class ServerGuard(
             try
             {
                 connection = await connect(stop).ConfigureAwait(false);
-                await turn.WaitAsync(stop).ConfigureAwait(false);
+                await predecessor.WaitAsync(stop).ConfigureAwait(false);
                 foundCopy(await FindCopyAsync(locksOf(connection), attempt, stop).ConfigureAwait(false));
                 break;
             }
@@ -115,12 +115,12 @@ internal sealed class ServerGuard(
     /// <summary>Returns only when it has found a copy, with the evidence.</summary>
     private async Task<string> FindCopyAsync(ILogLocks locks, TaskCompletionSource attempt, CancellationToken stop)
     {
-        using Deadline late =
+        using Deadline deadline =
             new(TimeSpan.FromMilliseconds(QueueMs + ListenMs) + DatabaseLimits.Patience, parts.Time, stop);
-        Role = await locks.OpenAsync(late.Token).ConfigureAwait(false);
+        Role = await locks.OpenAsync(deadline.Token).ConfigureAwait(false);
         bool isNewLog = parts.Self.Epoch == 1 && parts.NowMs < PooledListenMs; // no earlier start can be alive
-        if (await IsSupersededAsync(locks, late.Token).ConfigureAwait(false)
-            || (!isNewLog && await IsAnsweredAsync(locks, late.Token).ConfigureAwait(false)))
+        if (await IsSupersededAsync(locks, deadline.Token).ConfigureAwait(false)
+            || (!isNewLog && await IsOtherManagerAliveAsync(locks, deadline.Token).ConfigureAwait(false)))
         {
             return SameLog;
         }
@@ -129,20 +129,21 @@ internal sealed class ServerGuard(
         {
             if (!keepsAll)
             {
-                keepsAll = await locks.TryKeepAsync(_epoch, late.Token).ConfigureAwait(false);
-                keepsAll &= await locks.TryKeepAsync(Running, late.Token).ConfigureAwait(false);
+                keepsAll = await locks.TryLockForSessionAsync(_epoch, deadline.Token).ConfigureAwait(false);
+                keepsAll &= await locks.TryLockForSessionAsync(Running, deadline.Token).ConfigureAwait(false);
             }
 
             IReadOnlyList<string> held =
-                await locks.HeldByOthersAsync([Question, _epoch, _nextEpoch], late.Token).ConfigureAwait(false);
-            if (held.Any(name => name != Question) && await IsSupersededAsync(locks, late.Token).ConfigureAwait(false))
+                await locks.HeldByOthersAsync([Question, _epoch, _nextEpoch], deadline.Token).ConfigureAwait(false);
+            if (held.Any(name => name != Question)
+                && await IsSupersededAsync(locks, deadline.Token).ConfigureAwait(false))
             {
                 return SameLog;
             }
 
             _checked.TrySetResult();
             attempt.TrySetResult();
-            late.Restart(Timeout.InfiniteTimeSpan); // from here on the driver's command timeout applies
+            deadline.Restart(Timeout.InfiniteTimeSpan); // from here on the driver's command timeout applies
             await (held.Contains(Question)
                 ? locks.PulseAsync(Answer, stop)
                 : PauseAsync(locks.HasOwnSession ? PollMs : PooledPollMs, stop)).ConfigureAwait(false);
@@ -165,19 +166,19 @@ internal sealed class ServerGuard(
     }
 
     /// <summary>Probes whether another manager of this log is alive, unless the locks show that none can be.</summary>
-    private async Task<bool> IsAnsweredAsync(ILogLocks locks, CancellationToken cancel)
+    private async Task<bool> IsOtherManagerAliveAsync(ILogLocks locks, CancellationToken cancel)
     {
-        bool asks = false;
+        bool isProbing = false;
         long? heardAtMs = null;
         for (long endMs = parts.NowMs + QueueMs; parts.NowMs < endMs;)
         {
-            if (locks.HasOwnSession && (await locks.TryKeepAsync(Running, cancel).ConfigureAwait(false)
+            if (locks.HasOwnSession && (await locks.TryLockForSessionAsync(Running, cancel).ConfigureAwait(false)
                 || (await locks.HeldByOthersAsync([Running], cancel).ConfigureAwait(false)).Count == 0))
             {
                 break;
             }
 
-            if (!asks && (asks = await locks.TryHoldAsync(Question, cancel).ConfigureAwait(false)))
+            if (!isProbing && (isProbing = await locks.TryHoldAsync(Question, cancel).ConfigureAwait(false)))
             {
                 endMs = parts.NowMs + (locks.HasOwnSession ? ListenMs : PooledListenMs);
             }
@@ -197,7 +198,7 @@ internal sealed class ServerGuard(
             await PauseAsync(ListenPollMs, cancel).ConfigureAwait(false);
         }
 
-        if (asks)
+        if (isProbing)
         {
             await locks.ReleaseAsync(Question, cancel).ConfigureAwait(false);
         }

@@ -7,7 +7,7 @@ namespace Ccr.Resources.Xa;
 /// connections count as one. Ccr does not see their statements. So a change that no other connection has made is
 /// attributed to them. That change must stay in the session until they are disposed of.
 /// </summary>
-internal sealed class LentSettings
+internal sealed class BorrowedSettings
 {
     private readonly List<DbConnection> _copies = [];
 
@@ -25,7 +25,7 @@ internal sealed class LentSettings
     /// <summary>
     /// The session of the first connection that was opened after the borrowed ones. That session gets their settings.
     /// </summary>
-    public Dictionary<string, object?>? Heir { get; private set; }
+    public Dictionary<string, object?>? NextSession { get; private set; }
 
     public bool IsInUse
     {
@@ -53,22 +53,22 @@ internal sealed class LentSettings
     {
         if ((MayHaveChanged || Settings.Own.Count > 0) && !IsInUse)
         {
-            Heir ??= session;
+            NextSession ??= session;
         }
     }
 
     /// <summary>Like the driver, passes the settings of a closed connection on to the next one.</summary>
     public void PassOn()
     {
-        if (Heir is { } heir)
+        if (NextSession is { } next)
         {
             foreach ((string name, object? value) in Settings.Own)
             {
-                heir[name] = value;
+                next[name] = value;
             }
 
             Settings.Own.Clear();
-            Heir = null;
+            NextSession = null;
         }
     }
 
