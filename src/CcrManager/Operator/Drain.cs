@@ -70,7 +70,7 @@ internal sealed class Drain(SessionTable sessions, Action changed, TimeProvider 
                     client.Program,
                     $"The application {client.Program} uses an older release, which cannot be drained. Stop it.");
             }
-            else if (await client.Health.QueryClientAsync(cancellation).ConfigureAwait(false) is { } answer)
+            else if (await client.Health.AskAsync(cancellation).ConfigureAwait(false) is { } answer)
             {
                 // A Client has no right to report anything else.
                 long open = answer.Readings.FirstOrDefault(one => one.Name == ReadingNames.OpenAtClients)?.Value ?? 0;

@@ -9,7 +9,7 @@ internal sealed partial class RecoveryWorker
     /// <summary>About 25 s, in which the store's heartbeat reaches the new server.</summary>
     private const int FailoverDeferralsMax = 30;
 
-    private volatile bool _isReadingRequested;
+    private volatile bool _isLookWanted;
 
     /// <summary>Null where nothing is known about failovers.</summary>
     public IDatabaseSlot? Slot { get; set; }
@@ -28,9 +28,9 @@ internal sealed partial class RecoveryWorker
         if (Watched is { Failovers.Replicated: not null } sql)
         {
             parts.Options.Catalog.Use(sql);
-            if (!_isReadingRequested && sql.Failovers.IsDue)
+            if (!_isLookWanted && sql.Failovers.IsDue)
             {
-                _isReadingRequested = true;
+                _isLookWanted = true;
                 _wake.Set();
             }
         }
@@ -39,7 +39,7 @@ internal sealed partial class RecoveryWorker
     /// <summary>
     /// Reads the server's state if a reading is due. Runs after a scan, or after a call of <see cref="Used"/>.
     /// </summary>
-    private async Task CheckFailoverIfDueAsync(CancellationToken stop)
+    private async Task LookIfDueAsync(CancellationToken stop)
     {
         try
         {
@@ -55,7 +55,7 @@ internal sealed partial class RecoveryWorker
         }
         finally
         {
-            _isReadingRequested = false;
+            _isLookWanted = false;
         }
     }
 
