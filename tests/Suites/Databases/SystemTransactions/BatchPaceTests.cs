@@ -44,7 +44,7 @@ public sealed class BatchPaceTests
     {
         for (int i = 0; i < rounds; i++)
         {
-            _pace.Took(TimeSpan.FromMilliseconds(ms), company: 8);
+            _pace.Took(TimeSpan.FromMilliseconds(ms), batchSize: 8);
         }
     }
 }
