@@ -13,8 +13,8 @@ internal sealed record DriverEntry(IEnlistmentNotification Driver, Action<IEnlis
 /// <summary>The runtime's private fields for volatile enlistments; tried before it is used.</summary>
 internal sealed class RuntimeEnlistments
 {
-    /// <summary>The runtime whose order of calls, and whose locking, the tests of stand-ins have seen.</summary>
-    private const int RuntimeTested = 10;
+    /// <summary>The latest runtime whose order of calls and whose locking the tests of stand-ins cover.</summary>
+    private const int RuntimeTested = 11;
 
     private static readonly object[] None = [];
 
@@ -47,7 +47,7 @@ internal sealed class RuntimeEnlistments
             trial.EnlistVolatile(first, EnlistmentOptions.None);
             trial.EnlistVolatile(second, EnlistmentOptions.None);
             bool isRight = known.Enlisted(trial).SequenceEqual([first, second]);
-            if (isRight && known._phaseZero is not null && Environment.Version.Major == tested)
+            if (isRight && known._phaseZero is not null && Environment.Version.Major <= tested)
             {
                 known.SeatOf(known.Enlistments(trial)[1]).Give(standIn);
             }
