@@ -25,7 +25,7 @@ internal static class ManualPage
     [
         "README.md", "CONTRIBUTING.md", "deploy/README.md", "deploy/kubernetes/README.md", "tests/README.md",
         .. Files("docs", SearchOption.TopDirectoryOnly), .. Files("samples", SearchOption.AllDirectories),
-        .. Files("src", SearchOption.AllDirectories),
+        .. Files("docs/reference", SearchOption.TopDirectoryOnly), .. Files("src", SearchOption.AllDirectories),
     ];
 
     /// <summary>The text of a page.</summary>

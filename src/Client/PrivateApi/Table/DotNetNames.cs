@@ -40,7 +40,7 @@ internal static class DotNetNames
         Notification = Drivers.Field(Enlistment, "_twoPhaseNotifications");
 
     public static readonly LibraryUse Commits = Rows.Convenience(
-        "[Calls the drivers in parallel](../../../docs/adr/0015-drivers-side-by-side.md), and explains their "
+        "[Calls the drivers in parallel](../adr/0015-drivers-side-by-side.md), and explains their "
         + "errors.",
         "The commit of a scope is slower, or its error lacks the cause.");
 
@@ -82,7 +82,7 @@ internal static class DotNetNames
     public static readonly NamedMember Message = Advice.Field($"System.Exception, {Core}", "_message", "String");
 
     public static readonly LibraryUse Threads = Rows.Convenience(
-        "[Raises fixed limits of the thread pool](../../../docs/adr/0028-blocked-threads.md).",
+        "[Raises fixed limits of the thread pool](../adr/0028-blocked-threads.md).",
         "Blocking calls can use up a thread pool whose limits the runtime's configuration has fixed.");
 
     public static readonly NamedMember
