@@ -32,7 +32,11 @@ END
   mkdir -p "host/fxr/$version" && cp "shared/Microsoft.NETCore.App/$version/libhostfxr.so" "host/fxr/$version"
   installed=$(realpath "$(command -v dotnet)")
   cp "$installed" dotnet && chmod -R a+rX .
-  ln -sf "${installed%/*}"/{packs,sdk-manifests,templates,sdk} .
+  ln -sf "${installed%/*}"/{packs,sdk-manifests,templates} .
+  # The SDK starts the dotnet beside its real path, so a symbolic link would lead back to .NET 10.
+  rm -rf sdk.new
+  cp -al "${installed%/*}/sdk" sdk.new 2>/dev/null || { rm -rf sdk.new && cp -R "${installed%/*}/sdk" sdk.new; }
+  mv sdk.new sdk
 }
 
 # The programs stay as they were compiled, as Ccr's packages do in an application that has newer libraries.
@@ -54,4 +58,5 @@ if [ $# = 0 ]; then
   exit 0
 fi
 
-exec env PATH="$root:$PATH" DOTNET_ROOT="$root" "DOTNET_ROOT_${processor^^}=$root" DOTNET_ROLL_FORWARD=Major "$@"
+exec env PATH="$root:$PATH" DOTNET_ROOT="$root" "DOTNET_ROOT_${processor^^}=$root" DOTNET_ROLL_FORWARD=Major \
+  CCR_TEST_RUNTIME=$version "$@"

@@ -6,6 +6,7 @@ namespace Ccr.Runtime.Tests;
 public sealed class ConnectFailureTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
 {
     [Theory]
+    [Needs("Linux")] // its log is in a directory
     [InlineData(false)]
     [InlineData(true)]
     public async Task The_log_says_that_recovery_cannot_connect(bool isMariaDb)

@@ -10,6 +10,7 @@ namespace Ccr.Runtime.Tests;
 public sealed class MissingServerTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
 {
     [Fact]
+    [Needs("Linux")] // its log is in a directory
     public async Task A_database_that_was_never_reached_gets_one_warning_and_no_alarm()
     {
         string nowhere = $"Host=127.0.0.1;Port={KeptPort.Take()};Username=shop";

@@ -80,7 +80,7 @@ public sealed class PortableCodeTests : IDisposable
 
     [Fact]
     public void Rights_that_cannot_be_checked_are_refused() =>
-        Assert.Equal(Platform.IsPortable, new AccessOptions { Serve = "65534" }.Complaint() is not null);
+        Assert.Equal(Platform.IsPortable, new AccessOptions { Group = "0", Serve = "65534" }.Complaint() is not null);
 
     [Fact]
     public async Task With_the_switch_a_program_warns_once_and_a_directory_log_names_the_systems_that_it_needs()

@@ -6,6 +6,7 @@ namespace Ccr.Runtime.Tests;
 public sealed class RestartTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
 {
     [Theory]
+    [Needs("Linux")] // its log is in a directory
     [InlineData(false, false)]
     [InlineData(true, false)]
     [InlineData(true, true)]

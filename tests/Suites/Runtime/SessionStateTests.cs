@@ -57,6 +57,7 @@ public sealed class SessionStateTests(Servers servers, ITestOutputHelper output)
     }
 
     [Theory]
+    [Needs("Linux")] // its log is in a directory
     [InlineData(false, "SET TRANSACTION READ ONLY; SELECT count(*) FROM t")]
     [InlineData(false, "DROP SCHEMA ccr CASCADE")]
     [InlineData(true, "SELECT count(*) FROM t")]

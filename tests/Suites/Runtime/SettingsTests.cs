@@ -61,6 +61,7 @@ public sealed class SettingsTests(Servers servers, ITestOutputHelper output) : H
     }
 
     [Fact]
+    [Needs("Linux")] // its log is in a directory
     public async Task A_database_out_of_reach_is_replaced_only_where_nothing_can_be_left_in_it()
     {
         Db first = await DatabaseAsync("orders", true), second = await DatabaseAsync("orders");

@@ -22,6 +22,7 @@ public sealed partial class NameLookupTests
         ["ContextInterceptors"] = 1, // another instance of a service that EF Core has made
         ["BranchAwareConnection"] = 1, // the constructors of a service, which EF Core's container needs too
         ["CheckpointNotice"] = 1, // a function of Ccr's own jacket
+        ["Libc"] = 1, // a public function that only glibc has
         ["JitWarmup"] = 3, // Ccr's own methods
 
         // The properties of Ccr's own options.

@@ -9,7 +9,7 @@ internal sealed record Platform(string Name, int Slice, Func<TestClass, bool> Re
     /// <summary>.NET 11, with the next major versions of EF Core and the drivers.</summary>
     public static readonly Platform Net11 = new(
         "net11", 1,
-        tests => tests.Tier == Tier.Quick || tests.IsIn("Storage") || (tests.IsIn("Crashes") && tests.Tier == Tier.Long))
+        tests => tests is { Tier: Tier.Quick } or { Suite: "Storage" } or { Suite: "Crashes", Tier: Tier.Long })
     {
         HasOwnBuild = true,
         SuiteOfEveryRun = "Storage",

@@ -64,8 +64,12 @@ public sealed partial class OtherSystemScriptTests : IDisposable
     public async Task At_a_terminal_an_ordinary_user_is_asked_before_sudo_is_used(string answer, bool installs)
     {
         _machine.Stand("apt-get", "");
+
+        // The python3 on the PATH may be a script that needs the whole PATH.
+        ProcessResult python =
+            await TestProcess.RunAsync(Prerequisites.Find("python3"), "-c", "import sys; print(sys.executable)");
         using TestProcess terminal = (On(
-            "Linux", Prerequisites.Find("python3"), "-c", "import pty, sys; pty.spawn(sys.argv[1:])",
+            "Linux", python.Output.TrimEnd(), "-c", "import pty, sys; pty.spawn(sys.argv[1:])",
             _machine.PathOf("eng/packages.sh"), "Other") with { Pipes = Pipes.All }).Start();
 
         await Until.TrueAsync(() => terminal.Output.EndsWith("nginx\"? [y/N] ", StringComparison.Ordinal), "it asks");
