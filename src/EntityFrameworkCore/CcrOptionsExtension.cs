@@ -72,7 +72,8 @@ internal sealed class CcrOptionsExtension(XaDatabase database) : IDbContextOptio
             context.GetRequiredService<ContextConnection>().Attach(connection));
         Wrap<IRelationalDatabaseCreator>(
             services, static (context, creator) => new DriverDatabaseCreator(context, creator, Of(context)));
-        Wrap<IExecutionStrategyFactory>(services, static (_, factory) => new RetryingStrategy.Factory(factory));
+        Wrap<IExecutionStrategyFactory>(services, static (context, factory) =>
+            new RetryingStrategy.Factory(factory, context.GetRequiredService<IDbContextOptions>()));
     }
 
     /// <inheritdoc/>

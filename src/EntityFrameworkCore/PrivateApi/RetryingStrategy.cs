@@ -5,6 +5,7 @@ using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
 using Ccr.Client;
 using Ccr.Resources.Xa;
+using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.EntityFrameworkCore.Storage;
 
 namespace Ccr.EntityFrameworkCore;
@@ -115,15 +116,20 @@ internal static class RetryingStrategy
     /// <summary>
     /// Adapts only the provider's strategies. An application's own strategy decides for itself what it retries.
     /// </summary>
-    internal sealed class Factory(IExecutionStrategyFactory provider) : IExecutionStrategyFactory
+    internal sealed class Factory(IExecutionStrategyFactory provider, IDbContextOptions options)
+        : IExecutionStrategyFactory
     {
         public IExecutionStrategy Create()
         {
             IExecutionStrategy strategy = provider.Create();
             return strategy is ExecutionStrategy && strategy.GetType() is { IsSealed: false, IsPublic: true } type
-                && type.Assembly == provider.GetType().Assembly && RuntimeFeature.IsDynamicCodeSupported
+                && IsOfProvider(type.Assembly) && RuntimeFeature.IsDynamicCodeSupported
                 ? Adapt(strategy)
                 : strategy;
         }
+
+        /// <summary>Version 11 of Npgsql's provider has no factory of its own.</summary>
+        private bool IsOfProvider(Assembly assembly) => assembly == provider.GetType().Assembly
+            || options.Extensions.Any(one => one.Info.IsDatabaseProvider && one.GetType().Assembly == assembly);
     }
 }
