@@ -108,8 +108,10 @@ internal sealed class TlsCarrier : Carrier
         }
         catch (Exception e) when (e is IOException or AuthenticationException)
         {
-            throw _isWithdrawn ? Withdrawn() : e.InnerException as SocketException
-                ?? new SocketException((int)SocketError.ConnectionAborted, $"{e.Message} {e.InnerException?.Message}");
+            // A peer on .NET 11 rejects a certificate with a TLS alert.
+            throw _isWithdrawn ? Withdrawn() : e.InnerException as SocketException ?? (_awaitsFirst
+                ? new SocketException((int)SocketError.ConnectionRefused, $"{TurnedAway()}: {Reason(e)}")
+                : new SocketException((int)SocketError.ConnectionAborted, $"{e.Message} {e.InnerException?.Message}"));
         }
     }
 
