@@ -117,7 +117,8 @@ public sealed class SetupTests(Servers servers, ITestOutputHelper output) : Host
     {
         using IHost host = HostOf(services => services.AddCcr((container, _) => container.GetService<CcrRuntime>()));
         Assert.Contains(
-            "needs Ccr", Assert.Throws<InvalidOperationException>(host.Services.GetService<CcrRuntime>).Message);
+            Environment.Version.Major == 10 ? "needs Ccr" : "circular dependency", // a later container sees it first
+            Assert.Throws<InvalidOperationException>(host.Services.GetService<CcrRuntime>).Message);
     }
 
     [Theory]

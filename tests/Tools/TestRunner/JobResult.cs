@@ -18,8 +18,8 @@ internal sealed class JobResult(Job job, TimeSpan elapsed)
     /// <summary>The reason for each skipped test.</summary>
     public List<string> Skips { get; } = [];
 
-    /// <summary>Counts the tests that need Linux, where that is expected to be missing.</summary>
-    public int NeedLinux { get; private set; }
+    /// <summary>The reason for each test that does not apply to the platform. That is no failure, even in CI.</summary>
+    public List<string> Inapplicable { get; } = [];
 
     /// <summary>The classes whose tests have all passed, with their measured costs.</summary>
     public List<Cost> PassedClasses { get; } = [];
@@ -85,17 +85,17 @@ internal sealed class JobResult(Job job, TimeSpan elapsed)
             .Where(element => element.Name.LocalName == "UnitTestResult"))
         {
             (string name, string outcome) = (test.Attribute("testName")!.Value, test.Attribute("outcome")!.Value);
-            bool needsLinux = outcome == "NotExecuted"
-                && (job.First.Platform == Platform.Portable || !OperatingSystem.IsLinux())
-                && TextOf(test, "Message").StartsWith("Needs Linux", StringComparison.OrdinalIgnoreCase);
-            outcomes.Add((name.Split('(', '<')[0], outcome == "Passed" || needsLinux));
+            bool isInapplicable = outcome == "NotExecuted" && TextOf(test, "Message").StartsWith(
+                job.First.Platform == Platform.Net11 ? "does not apply" : "needs Linux", StringComparison.Ordinal)
+                && (job.First.Platform is not null || !OperatingSystem.IsLinux());
+            outcomes.Add((name.Split('(', '<')[0], outcome == "Passed" || isInapplicable));
             if (outcome == "Passed")
             {
                 Passed++;
             }
-            else if (needsLinux)
+            else if (isInapplicable)
             {
-                NeedLinux++;
+                Inapplicable.Add(TextOf(test, "Message"));
             }
             else if (outcome == "NotExecuted")
             {

@@ -6,10 +6,11 @@ namespace Ccr.TestRunner;
 /// <param name="Repeats">Selects the tests.</param>
 internal sealed record Platform(string Name, int Slice, Func<TestClass, bool> Repeats)
 {
-    /// <summary>.NET 11, with the next major versions of EF Core and the drivers.</summary>
+    /// <summary>.NET 11, with the next major versions of EF Core and the drivers. Wolverine needs Npgsql 10.</summary>
     public static readonly Platform Net11 = new(
         "net11", 1,
-        tests => tests is { Tier: Tier.Quick } or { Suite: "Storage" } or { Suite: "Crashes", Tier: Tier.Long })
+        tests => tests is { Tier: Tier.Quick } or { Suite: "Storage" } or { Suite: "Crashes", Tier: Tier.Long }
+            && !tests.TypeName.EndsWith(".WolverineTests", StringComparison.Ordinal))
     {
         HasOwnBuild = true,
         SuiteOfEveryRun = "Storage",

@@ -21,7 +21,7 @@ internal sealed class Report(string results)
     {
         _jobs.Add(job);
         PrintRow(
-            job.Job.Name, job.Passed, job.Failures.Count, job.Skips.Count + job.NeedLinux,
+            job.Job.Name, job.Passed, job.Failures.Count, job.Skips.Count + job.Inapplicable.Count,
             $"{job.Elapsed.TotalMinutes:0.0}", $"{job.CpuSeconds / 60:0.0}");
         job.Failures.ForEach(Console.WriteLine);
     }
@@ -50,8 +50,11 @@ internal sealed class Report(string results)
             }
         }
 
-        int needLinux = _jobs.Sum(job => job.NeedLinux);
-        Console.Write(needLinux == 0 ? "" : $"\n{needLinux} tests were skipped, because they need Linux.\n");
+        foreach ((string reason, int count) in _jobs.SelectMany(job => job.Inapplicable).CountBy(reason => reason))
+        {
+            Console.WriteLine($"{count} skipped: {reason}");
+        }
+
         string logs = results.Replace(Environment.CurrentDirectory + "/", "", StringComparison.Ordinal);
         string total = $"{_jobs.Sum(job => job.Passed)} passed, {failed} failed"
             + (skipped > 0 ? $", {skipped} skipped" : "");

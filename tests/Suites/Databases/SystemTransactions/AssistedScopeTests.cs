@@ -34,6 +34,7 @@ public sealed class AssistedScopeTests(ScopeFixture fixture)
     [Fact]
     public async Task Plain_Npgsql_reports_a_failed_branch_as_committed()
     {
+        MissingPrerequisiteException.ThrowIfAtLeast(typeof(NpgsqlConnection), 11, "it reports the failure");
         int row = fixture.NewRow();
         Task<TransactionStatus> ended = await SwallowAnErrorAsync(row, static () => { });
         Assert.Equal(TransactionStatus.Committed, await ended); // npgsql#6641
@@ -47,7 +48,9 @@ public sealed class AssistedScopeTests(ScopeFixture fixture)
         int row = fixture.NewRow();
         TransactionAbortedException e = await Assert.ThrowsAsync<TransactionAbortedException>(
             () => SwallowAnErrorAsync(row, () => fixture.Ccr.Assist("orders", "stock")));
-        Assert.Contains("2 connections are enlisted", e.InnerException!.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            typeof(NpgsqlConnection).Assembly.GetName().Version!.Major < 11 ? "2 connections are enlisted" : "25P02",
+            e.InnerException!.Message, StringComparison.Ordinal);
         await InsertableAsync(row);
     }
 

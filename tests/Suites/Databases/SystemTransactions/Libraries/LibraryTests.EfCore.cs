@@ -104,7 +104,7 @@ public sealed partial class LibraryTests
     {
         protected override void OnConfiguring(DbContextOptionsBuilder optionsBuilder) => _ = database == "orders"
             ? optionsBuilder.UseNpgsql(connection)
-            : optionsBuilder.UseMySql(connection, new MariaDbServerVersion("10.5.0"));
+            : optionsBuilder.UseMySql(connection, MariaDb);
 
         protected override void OnModelCreating(ModelBuilder modelBuilder) => modelBuilder.Entity<Thing>(thing =>
         {

@@ -115,8 +115,10 @@ public sealed class SystemCallTests : IDisposable
         string said = lines.LastOrDefault(line => line.EndsWith('.')) ?? lines.LastOrDefault() ?? "";
         _lines.Add($"{what}: exit code {exitCode}{(up ? "" : " at start")}. {said.Trim()}");
         Assert.False(said.Contains("already in use", StringComparison.Ordinal), $"{what}: nobody else has it. {said}");
+        // No signal can interrupt F_GETFL, so .NET 11 does not repeat that call.
+        bool isRetried = error == "EINTR" && (exitCode == 0 || !injected.Contains("F_GETFL", StringComparison.Ordinal));
         // Each thread counts its own calls, so that one case may hit several.
-        bool harmless = injected.Length == 0 || error == "EINTR" || injected.Split('\n').All(IsHarmless);
+        bool harmless = injected.Length == 0 || isRetried || injected.Split('\n').All(IsHarmless);
         if (harmless)
         {
             _wentOn++;
