@@ -16,9 +16,8 @@ internal sealed record Platform(string Name, int Slice, Func<TestClass, bool> Re
         SuiteOfEveryRun = "Storage",
     };
 
-    /// <summary>The code for systems other than Linux and Windows.</summary>
-    public static readonly Platform Portable = new(
-        "portable", 2, tests => tests is { Tier: Tier.Quick, Suite: "Runtime" or "Http" or "EfCore" });
+    /// <summary>The code for systems other than Linux and Windows, with the tests that a Mac runs.</summary>
+    public static readonly Platform Portable = new("portable", 3, tests => tests.Tier == Tier.Quick);
 
     /// <summary>Debian 13's glibc. Tests that bring their own kernel, glibc or runtime are left out.</summary>
     public static readonly Platform Debian13 = new(
@@ -27,6 +26,10 @@ internal sealed record Platform(string Name, int Slice, Func<TestClass, bool> Re
             && tests.TypeName.Split('.')[^1] is not ("KernelTests" or "NewGlibcTests" or "NextRuntimeTests"));
 
     public static IReadOnlyList<Platform> All { get; } = [Net11, Portable, Debian13];
+
+    /// <summary>False on macOS, and if the whole run has the switch of <see cref="Portable"/>.</summary>
+    public static bool IsLinux =>
+        OperatingSystem.IsLinux() && Environment.GetEnvironmentVariable("CCR_TEST_PORTABLE") != "1";
 
     /// <summary>The number of slices that follow those of the table.</summary>
     public static int SliceCount => All.Max(platform => platform.Slice);
