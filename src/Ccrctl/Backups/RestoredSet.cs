@@ -25,8 +25,8 @@ internal sealed class RestoredSet(StoreRequest request, BackupManifest manifest)
             await _databases[^1].Database.AskAsync(connection => ProveAsync(listed, connection, cancel), cancel);
         }
 
-        ReadOnlyDatabase store = _databases[0].Database;
-        SlotRow[] slots = [.. (await StoreReader.RowsAsync(store, cancel)).Where(one => one.IsUsable)];
+        List<(ReadOnlyDatabase Store, List<SlotRow> Slots)> stores = await StoresAsync(cancel);
+        SlotRow[] slots = [.. stores.SelectMany(one => one.Slots).Where(one => one.IsUsable)];
         (int rolledBack, long messages, List<string> left) = (0, 0, []);
         foreach ((BackedUpDatabase listed, ReadOnlyDatabase database) in _databases)
         {
@@ -36,7 +36,13 @@ internal sealed class RestoredSet(StoreRequest request, BackupManifest manifest)
         }
 
         // Until this step, the command can be run again.
-        await store.WriteAsync(c => Sql.ExecuteAsync(c, "DELETE FROM ccr.log; DELETE FROM ccr.slots", cancel), cancel);
+        foreach ((ReadOnlyDatabase store, _) in stores)
+        {
+            await store.WriteAsync(
+                connection => Sql.ExecuteAsync(connection, "DELETE FROM ccr.log; DELETE FROM ccr.slots", cancel),
+                cancel);
+        }
+
         foreach ((BackedUpDatabase listed, ReadOnlyDatabase database) in _databases)
         {
             await database.WriteAsync(connection => DeleteDecisionsAsync(connection, slots, cancel), cancel);
@@ -109,6 +115,25 @@ internal sealed class RestoredSet(StoreRequest request, BackupManifest manifest)
         }
 
         return true;
+    }
+
+    /// <summary>
+    /// A database can have the logs of another application, such as a service. The snapshot has paused those too. The
+    /// backup's own store is last, because its empty tables mean that the command is done.
+    /// </summary>
+    private async Task<List<(ReadOnlyDatabase Store, List<SlotRow> Slots)>> StoresAsync(CancellationToken cancel)
+    {
+        List<(ReadOnlyDatabase, List<SlotRow>)> stores = [];
+        foreach ((BackedUpDatabase listed, ReadOnlyDatabase database) in _databases)
+        {
+            if (listed.Name == manifest.Store
+                || await database.AskAsync(one => BackupSql.ExistingAsync(one, BackupSql.Slots), cancel) is [_])
+            {
+                stores.Insert(0, (database, await StoreReader.RowsAsync(database, cancel)));
+            }
+        }
+
+        return stores;
     }
 
     private Task<ReadOnlyDatabase> ConnectAsync(string name, CancellationToken cancel) =>

@@ -64,7 +64,7 @@ internal static class StoreCheck
             string nextStep = slot.Note is not null ? restoreAdvice
                 : running.Contains(slot.Application)
                     ? " A running replica normally does so within seconds. Otherwise read its health check."
-                    : $"{restoreAdvice} No replica runs for {slot.Application}: start one, and it recovers the slot.";
+                    : $" No replica runs for {slot.Application}: start one, and it recovers the slot.{restoreAdvice}";
             findings.Include(OfSlot(slot, liveness, branches, rejections[slot.Row.Node].FirstOrDefault(), nextStep));
         }
 
@@ -82,9 +82,9 @@ internal static class StoreCheck
 
     /// <summary>A restore looks like a store whose replicas have died. A replica's start would spoil it.</summary>
     private static string AfterRestoreAdvice(StoreRequest request) =>
-        " If you have restored a backup of Ccr, first run "
-        + $"'ccrctl after-restore BACKUP-DIR --production{request.AdviceOptions}'. If the original still runs, "
-        + "replace --production by --copy.";
+        " Only if this is a restored backup of Ccr, first run "
+        + $"'ccrctl after-restore BACKUP-DIR --production{request.AdviceOptions}', or for staging the "
+        + "same with --copy.";
 
     /// <summary>Sessions give up and come again, so it waits a while for one.</summary>
     private static async Task AddForeignAsync(

@@ -25,7 +25,7 @@ public sealed class BackupTests(Servers servers, ITestOutputHelper output) : Bac
         await StopReplicasAsync();
         Db[] restored = await RestoreAsync(Backup, "orders", "stock");
 
-        Assert.Matches("first run 'ccrctl after-restore.*start one", await CcrctlAsync(3, restored, "check"));
+        Assert.Matches("start one.*first run 'ccrctl after-restore", await CcrctlAsync(3, restored, "check"));
         Assert.Contains("The application can start", await CcrctlAsync(0, restored, "after-restore", Backup, kind));
 
         sender.IsDown = false;
@@ -34,6 +34,23 @@ public sealed class BackupTests(Servers servers, ITestOutputHelper output) : Bac
         await Until.TrueAsync(() => sender.Sent.Contains("second"), "the new message is sent");
         Assert.Equal(sent, string.Join(' ', sender.Sent));
         Assert.Equal(("2 3", "Healthy"), (await AssertWholeAsync(restored), await HealthAsync(LastReplica)));
+    }
+
+    [Fact]
+    public async Task A_second_application_in_the_backup_is_healthy_after_the_restore()
+    {
+        Db[] own = await DatabasesAsync(), billing = [await DatabaseAsync("accounts")];
+        await StartShopAsync(own);
+        await StartShopAsync(billing, ["Ccr:Application=billing"]);
+        await CcrctlAsync(ExitCodes.Done, [.. own, .. billing], "backup", Backup, "--with", "accounts");
+        await StopReplicasAsync();
+        Db[] restored = await RestoreAsync(Backup, "orders", "stock", "accounts");
+
+        await CcrctlAsync(ExitCodes.Done, restored, "after-restore", Backup, "--production");
+
+        Assert.Equal("0", await restored[2].AskAsync("SELECT count(*) FROM ccr.slots"));
+        await StartShopAsync(restored[2..], ["Ccr:Application=billing"]);
+        Assert.Equal("Healthy", await HealthAsync(LastReplica));
     }
 
     [Fact]
