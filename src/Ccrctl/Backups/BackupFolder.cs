@@ -55,10 +55,10 @@ internal sealed class BackupFolder : IDisposable
         }
 
         _files[1..].ForEach(path => File.Move(path + Partial, path));
-        SystemDisk.Instance.SyncDirectory(_path);
+        SyncDirectory(_path);
         File.Move(_files[0] + Partial, _files[0]);
-        SystemDisk.Instance.SyncDirectory(_path);
-        SystemDisk.Instance.SyncDirectory(Path.GetDirectoryName(_path) ?? _path);
+        SyncDirectory(_path);
+        SyncDirectory(Path.GetDirectoryName(_path) ?? _path);
         _isComplete = true;
     }
 
@@ -68,6 +68,15 @@ internal sealed class BackupFolder : IDisposable
         {
             File.Delete(path);
             File.Delete(path + Partial);
+        }
+    }
+
+    /// <summary>.NET cannot flush a directory. With the portable code, a power failure can lose a new backup.</summary>
+    private static void SyncDirectory(string path)
+    {
+        if (!Platform.IsPortable)
+        {
+            SystemDisk.Instance.SyncDirectory(path);
         }
     }
 }
