@@ -45,7 +45,7 @@ internal sealed class Preparation(Checkout checkout)
     /// <summary>Returns true if there is an up-to-date precompiled copy of the build.</summary>
     public async Task<bool> PrecompileAsync(IEnumerable<Cost> classes)
     {
-        if (!OperatingSystem.IsLinux()
+        if (!Platform.IsLinux
             || classes.Where(row => JobProcess.GainsFromPrecompiling(row.Class)).Sum(row => row.Minutes)
             < PrecompilingPaysFromMinutes)
         {

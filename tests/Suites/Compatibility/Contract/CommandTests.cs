@@ -6,6 +6,7 @@ namespace Ccr.Contract;
 public sealed class CommandTests
 {
     [Fact]
+    [Needs("Linux")]
     public async Task Released_commands_and_options_still_exist()
     {
         using Scenario scenario = new();

@@ -94,6 +94,7 @@ public sealed class TypedSettingsTests : IDisposable
             0));
 
     [Fact]
+    [Needs("Linux")]
     public async Task A_huge_title_or_key_names_the_limit()
     {
         string title = string.Join('.', Enumerable.Repeat(1, 400_000));
@@ -115,6 +116,7 @@ public sealed class TypedSettingsTests : IDisposable
             0));
 
     [Fact]
+    [Needs("Linux")]
     public async Task Huge_files_name_their_limit()
     {
         Huge("ca.pem");

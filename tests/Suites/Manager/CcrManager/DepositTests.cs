@@ -6,6 +6,7 @@ using Ccr.Transport;
 namespace Ccr.CcrManager.Tests;
 
 /// <summary>Programs of release 0.2.0 know the deposit socket, which this manager does not have.</summary>
+[Needs("Linux")]
 public sealed class DepositTests
 {
     private static readonly AeTitle Tokyo = AeTitle.Of(NodeName.Parse("tokyo"));

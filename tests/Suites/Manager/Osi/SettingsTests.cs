@@ -74,6 +74,7 @@ public sealed class SettingsTests : IDisposable
     }
 
     [Fact]
+    [Needs("Linux")]
     public async Task A_misspelled_setting_of_a_partner_stops_the_start() => Assert.Contains("Begins", await CheckAsync(
         """{ "Manager": { "Partners": { "bank": { "Title": "1.2", "Address": "a:1", "Begin": ["x"] } } } }""", 2));
 

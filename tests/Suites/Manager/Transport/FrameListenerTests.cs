@@ -8,6 +8,7 @@ public sealed class FrameListenerTests
     private static RecordingSink Echo() => new() { Frame = static (c, f) => { c.SendEncoded(f); c.Flush(); } };
 
     [Fact]
+    [Needs("Linux")]
     public async Task A_Unix_socket_serves_its_own_user_and_is_gone_after_the_end()
     {
         using SocketFolder folder = new();
@@ -61,6 +62,7 @@ public sealed class FrameListenerTests
     }
 
     [Fact]
+    [Needs("Linux")]
     public void A_path_that_is_too_long_is_named_with_its_limit()
     {
         FormatException e = Assert.Throws<FormatException>(

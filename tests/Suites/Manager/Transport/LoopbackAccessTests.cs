@@ -7,6 +7,7 @@ using Ccr.TestSupport;
 namespace Ccr.Transport.Tests;
 
 /// <summary>Without certificates a port of the loopback is for those whom the settings let in (SEM-23).</summary>
+[Needs("Linux")]
 public sealed class LoopbackAccessTests
 {
     private static readonly NodeName Osaka = NodeName.Parse("osaka");

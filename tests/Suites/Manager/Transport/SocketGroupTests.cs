@@ -6,6 +6,7 @@ using Ccr.TestSupport;
 namespace Ccr.Transport.Tests;
 
 /// <summary>What the system is told and asked: groups of sockets and folders, and who is at the other end.</summary>
+[Needs("Linux")]
 public sealed class SocketGroupTests
 {
     private const UnixFileMode OfOwner =

@@ -7,6 +7,7 @@ namespace Ccr.Ccrctl.Tests;
 
 /// <summary>ccrctl service, on the image of a system in a scratch folder. Windows has a group of its own.</summary>
 [SupportedOSPlatform("linux")]
+[Needs("Linux")]
 public sealed partial class ServiceTests : IDisposable
 {
     private const string Programs = "/opt/my ccr", Units = "/etc/systemd/system";

@@ -56,6 +56,7 @@ public sealed class TypedInputTests : IDisposable
     }
 
     [Theory]
+    [Needs("Linux")]
     [InlineData("--every", "1,500s", "write 1500s or 1.500s")]
     [InlineData("--every", "1000h", "the limit")]
     [InlineData("--keep", "0", "--keep is 0")]

@@ -90,6 +90,7 @@ public sealed class NodeProcessTests : IDisposable
     }
 
     [Fact]
+    [Needs("Linux")]
     public Task A_folder_that_is_not_there_yet_is_tried_again() =>
         AssertEndsAsync(1, "cannot be written", "--node", "tokyo", "--data", "/proc/none");
 

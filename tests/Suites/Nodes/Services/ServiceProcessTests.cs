@@ -6,6 +6,7 @@ using Ccr.Protocol.Messages;
 namespace Ccr.Services.Tests;
 
 /// <summary>The three services as processes of their own: configuration, systemd, signals, exit codes.</summary>
+[Needs("Linux")]
 public sealed class ServiceProcessTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("ccr-svc-");

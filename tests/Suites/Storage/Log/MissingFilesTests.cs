@@ -156,6 +156,7 @@ public sealed class MissingFilesTests : IDisposable
     }
 
     [Fact]
+    [Needs("Linux")]
     public void A_log_that_is_a_directory_in_memory_is_refused_unless_allowed()
     {
         const string memory = "/dev/shm";

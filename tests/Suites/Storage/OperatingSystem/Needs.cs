@@ -1,0 +1,1 @@
+[assembly: Needs("Linux", Namespace = "Ccr.Os.Tests")]
