@@ -15,6 +15,8 @@ internal static class SetupScripts
         --   ALTER SYSTEM SET max_prepared_transactions = 200;
         -- With a standby, commits must also wait for it:
         --   ALTER SYSTEM SET synchronous_standby_names = 'ANY 1 (*)';
+        -- With Patroni, run neither line. Set max_prepared_transactions and
+        -- synchronous_mode with patronictl edit-config.
         DO $$ BEGIN
             IF current_setting('max_prepared_transactions') = '0' THEN
                 RAISE WARNING 'Ccr needs max_prepared_transactions above 0.' USING

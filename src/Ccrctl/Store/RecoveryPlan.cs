@@ -81,6 +81,7 @@ internal static class RecoveryPlan
         return outcome.Kind switch
         {
             OutcomeKind.DatabaseCommit => (Commit, $"the database {outcome.Decider} has decided"),
+            OutcomeKind.LogCommit when record!.Branches.Count == 0 => (Commit, "the log has a commit record"),
             OutcomeKind.LogCommit => (
                 Commit, $"the log has a commit record for {string.Join(", ", record!.Branches.Select(one => one.To))}"),
             OutcomeKind.Held => (Wait, record!.Note),

@@ -80,7 +80,7 @@ internal sealed class FrozenLogs
             if (read.Length > 1 && OnePhaseNames.Of(slot) is [string local, ..])
             {
                 return $"{slot.Node} also uses the one-phase database {Printable.Clause(local)}, whose commits Ccr "
-                    + "cannot pause. Stop that replica first.";
+                    + "cannot pause. Stop that replica first. If it was killed, start it, and stop it cleanly.";
             }
 
             foreach ((string name, string place) in slot.Resources)
