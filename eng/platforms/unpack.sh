@@ -34,7 +34,7 @@ runtime() {
 
 # runner WORD...: writes "run". A shell starts background jobs with SIGINT ignored, and .NET would keep that.
 runner() {
-  printf '#!/usr/bin/env bash\nexec env --default-signal=INT %s"$@"\n' "$(printf '%q ' \
+  printf '#!/usr/bin/env bash\nexec env --default-signal=INT %s"$@"\n' "$(printf '%q ' -u DOTNET_ROOT_X64 \
     "DOTNET_ROOT=$directory/dotnet" DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1 "$@")" >run
   chmod +x run
 }
