@@ -7,8 +7,8 @@ project=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)/Precompiler.proj
 compiler=$(dotnet msbuild "$project" -restore -nodeReuse:false -t:Compiler -getProperty:CompilerPath)
 references=("-r:$2/*.dll")
 for framework in "$1"/shared/*/*; do references+=("-r:$framework/*.dll"); done
-cd "$2" && mkdir precompiled
-"$compiler" --targetarch arm64 --targetos linux -O --opt-async-methods:true "${references[@]}" -o precompiled \
+cd "$2"
+"$compiler" --targetarch arm64 --targetos linux -O --opt-async-methods:true "${references[@]}" --out-near-input \
   --single-file-compilation --opt-cross-module:System.{Private.CoreLib,Collections,Collections.Concurrent,Linq} \
   [Cc]cr*.dll Microsoft.Extensions.*.dll Npgsql*.dll Polly.Core*.dll System.CommandLine*.dll >/dev/null
-mv precompiled/*.dll . && rmdir precompiled
+for file in *.ni.dll; do mv "$file" "${file%.ni.dll}.dll"; done

@@ -98,9 +98,9 @@ internal sealed class ArtemisJoinCommand(ArtemisOptions options)
                 ExitCodes.Usage, $"{option.Name} applies only to the first program that joins from another node.");
         }
 
-        folder = options.ExistingOf(parse, folder.Name);
         return await InWordsAsync(async () =>
         {
+            folder = options.ExistingOf(parse, folder.Name);
             using ProgramSignals signals = new();
             using Process process = await GroupJoin.StartAsync(folder, words, signals, cancellation);
             await process.WaitForExitAsync(CancellationToken.None);

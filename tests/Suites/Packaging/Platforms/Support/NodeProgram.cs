@@ -39,7 +39,8 @@ internal abstract class NodeProgram(string name, string[] more) : IDisposable
         return await ctl.EndsAsync();
     }
 
-    public string Read(string file) => File.ReadAllText(PathOf(file)).Trim();
+    /// <summary>.NET would respect the lock of a branch that is in doubt.</summary>
+    public string Read(string file) => new TestCommand("cat", PathOf(file)).Run().Output.Trim();
 
     public void Dispose() => _process?.Dispose();
 
