@@ -118,7 +118,7 @@ internal static class NpgsqlNames
     public static readonly LibraryUse Direct = Rows.Convenience(
         "[Sends a commit as simple queries](../adr/0042-commits-as-simple-queries.md).",
         "Commits take more CPU time.",
-        Connector, Status, NoticeEvent, Notice, NoticeRoutine).OnlyWithMajors(8, 9, 10, 11);
+        Connector, Status, NoticeEvent, Notice, NoticeRoutine).OnlyWithMajors(8, 9, 10);
 
     public static readonly NamedMember
         StartUserAction = Direct.Method(Session, "StartUserAction", "CancellationToken, Boolean"),

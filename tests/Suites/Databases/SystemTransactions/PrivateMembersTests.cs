@@ -12,6 +12,9 @@ public sealed class PrivateMembersTests
 
     private static readonly Assembly Driver = typeof(NpgsqlConnection).Assembly;
 
+    private static IEnumerable<LibraryUse> Rows =>
+        NameTable.Rows.Where(use => use != NpgsqlNames.Direct || use.IsTestedWith(Driver));
+
     [Fact]
     public void A_tested_runtime_needs_no_line() =>
         Assert.Empty(Lines(RuntimeEnlistments.TryMake(Environment.Version.Major)));
@@ -27,7 +30,7 @@ public sealed class PrivateMembersTests
     /// <summary>This suite does not have the other libraries.</summary>
     [Fact]
     public void Each_library_has_the_members_of_the_table() => Assert.All(
-        NameTable.Rows.Except(
+        Rows.Except(
         [
             .. MessagingNames.Rows, ServiceNames.Http, ServiceNames.GrpcErrors, MySqlNames.OracleDriver,
             EfCoreNames.PomeloSources, EfCoreNames.PomeloCreation,
@@ -50,7 +53,7 @@ public sealed class PrivateMembersTests
         changed.Method(Connection, "OfLaterVersions").Since(Driver.GetName().Version!.Major + 1);
         absent.Type("Some.Type, NotLoaded");
 
-        NameTable.Report([changed, absent, .. NameTable.Rows], warnings.Add, Assert.Fail);
+        NameTable.Report([changed, absent, .. Rows], warnings.Add, Assert.Fail);
 
         Assert.EndsWith(
             $"{Driver.FullName}: NpgsqlConnection.Renamed, NpgsqlConnection.Close, NpgsqlConnection.ProcessID, "

@@ -96,7 +96,9 @@ public sealed class TlsTests : IDisposable
         RecordingSink server = Echo();
         await using FrameListener listener = Listen(_osaka, server);
 
-        IOException unknown = await Assert.ThrowsAsync<IOException>(() => CallAsync(listener, kyoto));
+        // On .NET 11 the listener logs the caller's alert, and would throttle its next line.
+        await using FrameListener other = Listen(_osaka, server);
+        IOException unknown = await Assert.ThrowsAsync<IOException>(() => CallAsync(other, kyoto));
         Assert.Contains("the certificate of 'osaka'", unknown.Message, StringComparison.Ordinal);
         Assert.Contains("ccrctl node trust", unknown.Message, StringComparison.Ordinal);
 
@@ -107,7 +109,8 @@ public sealed class TlsTests : IDisposable
             Assert.Contains("ccrctl node trust", await refused.ClosedAsync(), StringComparison.Ordinal);
         }
 
-        Assert.Contains("the certificate of 'kyoto'", await LoggedAsync(), StringComparison.Ordinal);
+        string logged = await LoggedAsync() + (Environment.Version.Major > 10 ? await LoggedAsync() : "");
+        Assert.Contains("the certificate of 'kyoto'", logged, StringComparison.Ordinal);
         Assert.False(server.Opened.Task.IsCompleted);
 
         _osaka.Trust(kyoto.NodeCertificate);
