@@ -30,11 +30,11 @@ internal sealed class FailureDetector
     /// <summary>True while an owner behind a pooler has neither shown a heartbeat nor missed enough of them.</summary>
     public bool IsUndecided => _seen.Values.Any(
         one => one is
-            {
-                Row: { Status: SlotRow.Taken, IsDirect: false },
-                HasChanged: false,
-                MissedBeats: < MissedBeatsWithSession,
-            });
+        {
+            Row: { Status: SlotRow.Taken, IsDirect: false },
+            HasChanged: false,
+            MissedBeats: < MissedBeatsWithSession,
+        });
 
     private bool IsProcessStart { get; }
 

@@ -68,9 +68,10 @@ public sealed partial class OtherSystemScriptTests : IDisposable
         // The python3 on the PATH may be a script that needs the whole PATH.
         ProcessResult python =
             await TestProcess.RunAsync(Prerequisites.Find("python3"), "-c", "import sys; print(sys.executable)");
-        using TestProcess terminal = (On(
+        TestCommand command = On(
             "Linux", python.Output.TrimEnd(), "-c", "import pty, sys; pty.spawn(sys.argv[1:])",
-            _machine.PathOf("eng/packages.sh"), "Other") with { Pipes = Pipes.All }).Start();
+            _machine.PathOf("eng/packages.sh"), "Other");
+        using TestProcess terminal = (command with { Pipes = Pipes.All }).Start();
 
         await Until.TrueAsync(() => terminal.Output.EndsWith("nginx\"? [y/N] ", StringComparison.Ordinal), "it asks");
         Assert.Equal("", Calls);
