@@ -83,8 +83,8 @@ public static class Prerequisites
     /// <param name="names">A row of eng/package-names.txt.</param>
     private static string InstallCommand(string[] names) =>
         OperatingSystem.IsMacOS() ? $"brew install {names[2]}"
-        : Search("apt-get") is not null ? $"sudo apt-get install {names[0]}"
-        : Search("dnf") is not null && names[1] != None ? $"sudo dnf install {names[1]}"
+        : File.Exists("/usr/bin/apt-get") ? $"sudo apt-get install {names[0]}"
+        : File.Exists("/usr/bin/dnf") && names[1] != None ? $"sudo dnf install {names[1]}"
         : $"install it (Debian has it in the package {names[0]})";
 
     /// <summary>The link is resolved, because the servers' user may have no access to the checkout.</summary>
