@@ -11,11 +11,11 @@ public sealed class InsideTests(Wine wine)
     public Task Pipes_access_lists_and_names_hold() =>
         PassAsync(Published.App + "/Ccr.WindowsApp.dll", "PipeTests", "AccessListTests", "FileServerTests");
 
-    /// <summary>Wine has no links, and renames nothing over an open file.</summary>
+    /// <summary>Wine has no links and no FIFOs, and renames nothing over an open file.</summary>
     [Fact]
     public Task The_operating_system_keeps_the_same_promises() => PassAsync(
         Published.StorageTests, "DiskTests", "FolderTests", "OsLockTests", "FileNameTests",
-        "-No_symbolic_link", "-A_small_file_is_replaced_whole_while");
+        "-No_symbolic_link", "-Opening_a_FIFO", "-A_small_file_is_replaced_whole_while");
 
     [Fact]
     public Task The_log_keeps_its_records_through_kills() => PassAsync(

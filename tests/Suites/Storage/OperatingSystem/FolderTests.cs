@@ -43,11 +43,12 @@ public sealed class FolderTests : IDisposable
     public void An_opened_file_is_read_and_written_at_the_given_offset()
     {
         File.WriteAllText(Path.Combine(_root, "a"), "100");
-        using SafeFileHandle file = Folder.OpenFile(_folder, "a", FileAccess.ReadWrite, out _)!;
-
-        Assert.Equal(3, RandomAccess.Read(file, new byte[8], 0));
-        Assert.Equal(3, RandomAccess.Read(file, new byte[8], 0));
-        Disk.WriteAt(file, 0, "101"u8, "a");
+        using (SafeFileHandle file = Folder.OpenFile(_folder, "a", FileAccess.ReadWrite, out _)!)
+        {
+            Assert.Equal(3, RandomAccess.Read(file, new byte[8], 0));
+            Assert.Equal(3, RandomAccess.Read(file, new byte[8], 0));
+            Disk.WriteAt(file, 0, "101"u8, "a");
+        }
 
         Assert.Equal("101", File.ReadAllText(Path.Combine(_root, "a")));
     }
