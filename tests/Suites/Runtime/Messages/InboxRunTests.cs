@@ -61,8 +61,11 @@ public sealed class InboxRunTests(Servers servers, ITestOutputHelper output) : H
 
         async Task SetReadOnlyAsync(string value)
         {
+            string version = await stock.AskAsync("SELECT version()");
+            string variable =
+                version.Contains("MariaDB", StringComparison.Ordinal) ? "tx_read_only" : "transaction_read_only";
             await stock.AskAsync(isMariaDb
-                ? $"SET GLOBAL tx_read_only = {value}"
+                ? $"SET GLOBAL {variable} = {value}"
                 : $"BEGIN READ WRITE; ALTER DATABASE {stock.Own} SET default_transaction_read_only = {value}; COMMIT");
             if (value == "on")
             {
