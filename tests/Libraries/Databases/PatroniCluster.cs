@@ -122,5 +122,7 @@ public sealed class PatroniCluster : IAsyncDisposable
                 return false; // the proxy has no primary yet
             }
         },
-        "the cluster has a primary and a synchronous standby", LimitMs);
+        () => string.Join(
+            '\n', _nodes.Select(node => node.LogTail).Prepend("the cluster has a primary and a synchronous standby")),
+        TimeSpan.FromMilliseconds(LimitMs));
 }

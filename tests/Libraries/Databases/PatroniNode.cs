@@ -20,7 +20,13 @@ internal sealed class PatroniNode(string name, string folder) : IDisposable
 
     private string DataFolder => Path.Combine(folder, name);
 
-    /// <summary>The lease is the shortest that Patroni allows.</summary>
+    /// <summary>The last lines that Patroni and its server have logged.</summary>
+    public string LogTail => string.Join('\n', File.ReadLines($"{DataFolder}.log").TakeLast(20).Prepend($"{name}:"));
+
+    /// <summary>
+    /// The lease is the shortest that Patroni allows. In a failover, the asynchronous standby can be ahead of the
+    /// promoted one. It then cannot follow the new primary until Patroni has copied the data again.
+    /// </summary>
     public void Start(int etcdPort)
     {
         string configuration = Path.Combine(folder, $"{name}.yml");
@@ -52,6 +58,7 @@ internal sealed class PatroniNode(string name, string folder) : IDisposable
               listen: 127.0.0.1:{Port}
               connect_address: 127.0.0.1:{Port}
               basebackup: [no-sync, checkpoint: fast]
+              remove_data_directory_on_diverged_timelines: true
               authentication:
                 superuser:
                   username: ccr
