@@ -152,6 +152,7 @@ internal sealed class Peer(LinkUp up)
     /// <summary>Associations of ours without a branch, for each lane of the peer.</summary>
     internal Dictionary<int, Stack<Association>> Idle { get; } = [];
 
+    /// <summary>The highest sequence number of an association that this lane has begun or accepted.</summary>
     internal long LastSequence { get; set; }
 
     internal Stack<Association> IdleOf(int peerLane)
@@ -283,8 +284,11 @@ internal sealed class Associations(Lane lane)
         }
         else if (message is not Abort)
         {
-            lane.Emit(new SendOnLink(link, about.Association, new Abort(
-                about.Association, new Refusal(RefusalCode.ProtocolError, "There is no such association.")), 0));
+            // A message can cross the Abort that has ended its association.
+            Refusal why = about.Association >> 16 <= peer.LastSequence
+                ? new Refusal(RefusalCode.AssociationLost, "The association has ended.")
+                : new Refusal(RefusalCode.ProtocolError, "There is no such association.");
+            lane.Emit(new SendOnLink(link, about.Association, new Abort(about.Association, why), 0));
         }
     }
 
@@ -382,6 +386,7 @@ internal sealed class Associations(Lane lane)
 
         var association = new Association(lane, peer, associate.Association, begunHere: false) { Established = true };
         peer.Associations.Add(association.Number, association);
+        peer.LastSequence = Math.Max(peer.LastSequence, association.Number >> 16);
         CcrRequirements units = associate.Initialize.Requirements & OurUnits;
         association.NochangeOffered = units.HasFlag(CcrRequirements.NochangeCompletion);
         association.Send(new Associated(association.Number,

@@ -175,6 +175,19 @@ public sealed class HostileLinkTests : IAsyncLifetime
         await peer.UntilAsync<Pong>();
     }
 
+    [Fact]
+    public async Task AnApduThatCrossesTheEndOfItsAssociationIsNoProtocolError()
+    {
+        await using var peer = await UpAsync("osaka", s_log, 1);
+        peer.Say(new Associate(65_536, new(VersionNumber.Version2, CcrRequirements.StaticCommitment, true)));
+        await peer.UntilAsync<Associated>();
+        peer.Say(new Abort(65_536, new Refusal(RefusalCode.Timeout, "Too late.")));
+        peer.Say(new Data(65_536, new RollbackRc()));
+        Assert.Equal(RefusalCode.AssociationLost, (await peer.UntilAsync<Abort>()).Refusal.Code);
+        peer.Say(new Data(2 * 65_536, new RollbackRc()));
+        Assert.Equal(RefusalCode.ProtocolError, (await peer.UntilAsync<Abort>()).Refusal.Code);
+    }
+
     [Theory]
     [InlineData("has to be definite", 0xA6, 0x80, 0x00, 0x00)]
     [InlineData("1048576 octets are the most", 0xA6, 0x84, 0x00, 0x20, 0x00, 0x00)]

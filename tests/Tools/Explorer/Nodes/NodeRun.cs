@@ -12,8 +12,6 @@ namespace Ccr.Explorer.Nodes;
 /// </summary>
 internal sealed class NodeRun(Cast cast, LaneAutomaton lanes, ServerModel server, int node, NodeState state)
 {
-    private const string NoAssociation = "There is no such association.";
-
     private readonly OutputGate _gate = new();
     private readonly Dictionary<Departure, Effect> _waiting = new(ReferenceEqualityComparer.Instance);
     private readonly Queue<LaneInput> _answers = [];
@@ -206,8 +204,7 @@ internal sealed class NodeRun(Cast cast, LaneAutomaton lanes, ServerModel server
     // I3, I4, I6, I8: what a frame says must stand in the log before it leaves.
     private void Check(LinkMessage frame)
     {
-        // An association that was just ended here may still be written to by the peer: that is no error of anybody.
-        if (frame is Abort { Refusal: { Code: RefusalCode.ProtocolError, Text: not NoAssociation } } abort)
+        if (frame is Abort { Refusal.Code: RefusalCode.ProtocolError } abort)
         {
             Fail($"a protocol error among honest nodes: {abort.Refusal.Text}");
         }
