@@ -10,7 +10,11 @@ internal static class StoreLogs
     public static async Task<int> ListAsync(StoreRequest request, bool onlyHeld, int most, CancellationToken cancel)
     {
         List<StoredSlot> slots = await StoreReader.SlotsAsync(request, cancel);
-        StoredAction[] all = [.. slots.SelectMany(slot => slot.Unfinished).Where(one => !onlyHeld || one.IsHeld)];
+        StoredAction[] all =
+        [
+            .. slots.SelectMany(slot => slot.Unfinished).Where(one => !onlyHeld || one.IsHeld)
+                .OrderBy(one => one.IsKeptOutcome),
+        ];
         int code = StoredSlot.ExitCodeOf(slots);
         if (request.WantsJson)
         {
@@ -34,6 +38,12 @@ internal static class StoreLogs
             : onlyHeld ? "Nothing is held."
             : "No log has an unfinished transaction.");
         StoredSlot.NotesOf(slots).ToList().ForEach(request.Terminal.Remark);
+        if (all.Count(one => one.IsKeptOutcome) is > 0 and int kept)
+        {
+            request.Terminal.Remark(
+                $"Finished: {kept} of {all.Length}. They are listed last, and the log keeps only their outcomes.");
+        }
+
         if (all.Length > most)
         {
             request.Terminal.Remark($"{most} of {all.Length}; more with --limit or --slot.");

@@ -106,7 +106,8 @@ internal static class StoreStatus
 
     /// <summary>Null when the log was not read to its end.</summary>
     private static int? Count(StoredSlot slot, Outcome? outcome = null) => slot.Unread is not null ? null
-        : slot.Unfinished.Where(one => one.Outcome == (outcome ?? one.Outcome)).DistinctBy(one => one.Action).Count();
+        : slot.Unfinished.Where(one => !one.IsKeptOutcome && one.Outcome == (outcome ?? one.Outcome))
+            .DistinctBy(one => one.Action).Count();
 
     private static string Text(long? number) => number?.ToString(CultureInfo.InvariantCulture) ?? "?";
 }

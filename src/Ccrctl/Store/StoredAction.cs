@@ -21,6 +21,9 @@ internal sealed record StoredAction(
     /// <summary>In doubt, damaged or decided manually.</summary>
     public bool IsHeld => Outcome == Outcome.InDoubt || Note.Length > 0;
 
+    /// <summary>True for a finished commit, whose record remains so that its Client can ask for the outcome.</summary>
+    public bool IsKeptOutcome => this is { Outcome: Outcome.Committed, Superior: null, Branches: [], Note: "" };
+
     /// <summary>Null for a record that is about no transaction.</summary>
     public static StoredAction? Of(string slot, LogContent content) => content switch
     {

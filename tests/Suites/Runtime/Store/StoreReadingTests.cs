@@ -60,6 +60,27 @@ public sealed class StoreReadingTests(Servers servers, ITestOutputHelper output)
     }
 
     [Fact]
+    public async Task A_recovered_commit_whose_outcome_is_kept_does_not_count_as_unfinished()
+    {
+        Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
+        string[] settings = [.. SettingsOf(orders, stock), InLog];
+        _variables["CCR_STORE"] = orders.Text;
+        await KillAsync(settings, AfterDecision, orders, stock);
+        Assert.DoesNotContain("finished", (await RunAsync(0, ["list"])).Error, StringComparison.Ordinal);
+
+        IHost replica = await StartReplicaAsync(settings);
+        await RecoveredAsync(orders, stock);
+        await replica.StopAsync();
+
+        Assert.All(
+            (await JsonAsync(0, ["status"]))["slots"]!.AsArray(),
+            slot => Assert.Equal(("free", 0), ($"{slot!["status"]}", (int)slot["unfinished"]!)));
+        (string listed, string remark) = await RunAsync(0, ["list"]);
+        Assert.Contains("committed", listed, StringComparison.Ordinal);
+        Assert.Contains("Finished: 1 of 1.", remark, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_terminal_is_told_that_the_counts_leave_out_the_branches_of_a_killed_replica()
     {
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
