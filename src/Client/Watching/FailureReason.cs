@@ -13,6 +13,11 @@ internal sealed record FailureReason(string Subject, string Code, string Text)
     public string Text { get; } = Text.Length <= TextMax ? Text : string.Concat(Text.AsSpan(0, TextMax), "...");
 
     /// <summary>
+    /// True for a service's error response, or for a request that a rollback has ended. The manager has the cause.
+    /// </summary>
+    public bool LacksCause { get; init; }
+
+    /// <summary>
     /// True for a violated constraint. Programs cause these on purpose, for example to skip a duplicate message.
     /// </summary>
     public bool IsConstraintViolation => Code is ['2', '3', _, _, _];

@@ -122,6 +122,9 @@ internal sealed class TransactionWatch(TransactionJournal journal, AtomicActionI
             { Code: not RefusalCode.Asked } why => _error?.Text == why.Text ? _error : FailureReason.Of(why),
             _ when earlier is { Code: RefusalCode.Deadlock } =>
                 FailureReason.Of(earlier, (_error ?? _cancelled)?.Subject),
+            _ when _error is { LacksCause: true } && earlier is { Code: not RefusalCode.Asked }
+                && earlier.Text != _error.Text =>
+                new FailureReason(_error.Subject, _error.Code, $"{_error.Text} {earlier.Text}"),
             _ when _error is not null => _error,
             _ when earlier is { Code: not RefusalCode.Asked } => FailureReason.Of(earlier, _cancelled?.Subject),
             _ => journal.Time.GetElapsedTime(BeganAt) >= SlowAfter ? _cancelled : null,

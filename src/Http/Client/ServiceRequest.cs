@@ -74,8 +74,8 @@ internal abstract class ServiceRequest(string server)
     public void Answered() => End(unknown: null);
 
     /// <summary>The service reports an error of its own. That explains a rollback, and does not cause one.</summary>
-    public void Failed(string status) =>
-        Watch?.Note(new FailureReason(server, status, $"The service {server} responded with {status}."));
+    public void Failed(string status) => Watch?.Note(
+        new FailureReason(server, status, $"The service {server} responded with {status}.") { LacksCause = true });
 
     /// <summary>It was refused. It may have worked before, if the request came a second time.</summary>
     /// <param name="why">The reason.</param>
@@ -84,7 +84,7 @@ internal abstract class ServiceRequest(string server)
     {
         if (why.Code != RefusalCode.Asked)
         {
-            Watch?.Note(FailureReason.Of(why, server));
+            Watch?.Note(FailureReason.Of(why, server) with { LacksCause = why.Code == RefusalCode.NotBegun });
         }
 
         // A handler's request can overlap the commit. The service may then have prepared an earlier attempt's work.
@@ -196,7 +196,9 @@ internal abstract class ServiceRequest(string server)
             Watch?.Calling = null;
             if (unknown is { Code: not RefusalCode.Asked })
             {
-                Watch?.Note(FailureReason.Of(unknown, server));
+                bool isByRollback = unknown.Code == RefusalCode.AssociationLost && IsRolledBack;
+                string text = isByRollback ? "The rollback has ended a request." : unknown.Text;
+                Watch?.Note(new FailureReason(server, $"{unknown.Code}", text) { LacksCause = isByRollback });
             }
 
             NoteOverloadOf(unknown);

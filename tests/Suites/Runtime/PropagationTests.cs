@@ -161,6 +161,31 @@ public sealed class PropagationTests(Servers servers, ITestOutputHelper output) 
     }
 
     [Fact]
+    public async Task A_failure_behind_the_status_500_is_listed_with_the_reason_of_the_service()
+    {
+        Db bills = await DatabaseAsync("bills");
+        await using WebApplication billing = await ServeAsync(["Ccr:ServeAs=billing", .. bills.Settings]);
+        using IHost shop = await CallAsync(billing, (await DatabaseAsync("orders")).Settings);
+        using HttpClient http = ClientOf(shop, billing);
+        CcrRuntime ccr = shop.Services.GetRequiredService<CcrRuntime>();
+
+        for (int row = -1; row >= -40; row--) // the response and the reason arrive in either order
+        {
+            await Assert.ThrowsAnyAsync<Exception>(() => ccr.RunAsync(async cancel =>
+            {
+                await InsertAsync(await ccr.OpenAsync("orders", cancel), 1);
+                using HttpResponseMessage answer = await http.PostAsync($"/api/bill/{row}?500", null, cancel);
+                answer.EnsureSuccessStatusCode();
+            }));
+        }
+
+        TransactionJournal journal = ccr.Parts.Health.Journal;
+        await Until.TrueAsync(() => journal.Open.Length == 0, "all have ended");
+        Assert.Equal(40, journal.Failures.Length);
+        Assert.All(journal.Failures, one => Assert.Contains("must be a non-negative value", one.Reason.Text));
+    }
+
+    [Fact]
     public async Task Outsiders_get_no_context_and_are_not_believed()
     {
         await using WebApplication billing = await ServeAsync(["Ccr:ServeAs=billing"]);
@@ -280,7 +305,8 @@ public sealed class PropagationTests(Servers servers, ITestOutputHelper output) 
         builder.WebHost.UseKestrelCore().UseUrls("http://127.0.0.1:0");
         builder.Services.AddRoutingCore().AddSingleton<ILoggerFactory>(Seen).AddCcr();
         WebApplication app = builder.Build();
-        app.UseExceptionHandler(failed => failed.Run(http => Results.BadRequest().ExecuteAsync(http)));
+        app.UseExceptionHandler(failed => failed.Run(
+            http => Results.StatusCode(http.Request.Query.ContainsKey("500") ? 500 : 400).ExecuteAsync(http)));
         if (alsoByHand)
         {
             app.UseCcrActions();
