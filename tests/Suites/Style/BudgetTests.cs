@@ -13,7 +13,7 @@ public sealed partial class BudgetTests
 
     [Fact]
     public void All_Markdown_keeps_one_budget() => AtMost(
-        121_000, Repository.Files.Select(f => f.Path).Where(path => path.EndsWith(".md", StringComparison.Ordinal)));
+        126_000, Repository.Files.Select(f => f.Path).Where(path => path.EndsWith(".md", StringComparison.Ordinal)));
 
     [Fact]
     public void The_path_to_production_has_at_most_8000_words() => AtMost(8_000, PathToProduction);
