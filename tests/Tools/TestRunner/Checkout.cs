@@ -75,7 +75,7 @@ internal sealed record Checkout(string Root, string Artifacts)
     public Task<string> CommitAsync() => GitAsync("describe", "--always", "--abbrev=8", "--exclude=*", "--dirty");
 
     /// <summary>The output of a git command. Empty if it fails, as it does without a history.</summary>
-    public async Task<string> GitAsync(params string[] arguments) =>
+    private async Task<string> GitAsync(params string[] arguments) =>
         Path.Exists(PathOf(".git")) && await RunAsync(["git", .. arguments]) is (true, string output)
             ? output.Trim()
             : "";

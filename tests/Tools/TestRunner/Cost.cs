@@ -2,11 +2,9 @@ namespace Ccr.TestRunner;
 
 /// <summary>A row of tests/costs.tsv.</summary>
 /// <param name="Class">The class and its tier.</param>
-/// <param name="Area">A change in this area selects its long tests. See tests/areas.txt.</param>
-/// <param name="Slice">The slice of a long class. Otherwise 0.</param>
 /// <param name="Cores">The cores that it reserves. A class that reserves <see cref="AllCores"/> runs alone.</param>
 /// <param name="Seconds">Its duration.</param>
-internal sealed record Cost(TestClass Class, string Area, int Slice, double Cores, double Seconds)
+internal sealed record Cost(TestClass Class, double Cores, double Seconds)
 {
     /// <summary>For a class that other work would disturb. Recording keeps this value.</summary>
     public const double AllCores = double.PositiveInfinity;

@@ -9,16 +9,15 @@ internal sealed class Options
         ./ccr test [--quick] [--integration] [--long] [--group NAME]... [OPTION]...
           --quick        the quick tier. It is the default, and what dotnet test runs
           --integration  the slower tests that every CI run has
-          --long         all slices: kill campaigns, exhaustive search, Wine, packages, earlier releases, other
+          --long         all long tests: kill campaigns, exhaustive search, Wine, packages, earlier releases, other
                          servers and other platforms. Some need root
-          --slice N      one slice of the long tests; may be repeated
+          --ci           what CI runs after the quick tier: the integration tier, and a fixed set of long tests
+          --part NAME    one part of the other long tests, such as transactions or nodes (see tests/parts.txt)
           --resume       leaves out the classes that have passed since the last run without --resume
           --group NAME   only this directory of tests/Suites, such as Runtime or Runtime/Store; may be repeated.
                          Without a tier it runs the quick and the integration tests
           --class NAME   only this class, such as OutboxTests; may be repeated
-          --area NAME    only this area of tests/costs.tsv; may be repeated
-          --on PLATFORM  only the tests that are repeated on net11, portable or debian13
-          --ci           the integration tier, long tests of the areas that changed, and the next slice
+          --on PLATFORM  only the tests that are repeated on net11, portable, debian13 or postgresql13
           --record       writes the measured costs to tests/costs.tsv
           --list         prints the selected classes, and runs nothing
           --seed N       other seeds than the fixed ones; "random" draws N and prints it
@@ -33,13 +32,10 @@ internal sealed class Options
     /// <summary>Names of classes, without their namespaces.</summary>
     public List<string> Classes { get; } = [];
 
-    public List<string> Areas { get; } = [];
-
-    public List<int> Slices { get; } = [];
+    /// <summary>A name of tests/parts.txt. Null if <see cref="Tiers"/> select the tests.</summary>
+    public string? Part { get; private set; }
 
     public Platform? Platform { get; private set; }
-
-    public bool IsCi { get; private set; }
 
     public bool Resumes { get; private set; }
 
@@ -64,20 +60,17 @@ internal sealed class Options
             options.Set(word, Value, groupOf);
         }
 
-        if (options.Platform is not null && options.Tiers.Count + options.Slices.Count == 0)
+        if (options.Part is not null && options.Tiers.Count > 0)
         {
-            options.Tiers.UnionWith([Tier.Integration, Tier.Long]);
+            throw new UsageException("--ci and --part select their own tiers. Leave out the others.");
         }
 
-        bool isNarrowed = options.Groups.Count + options.Areas.Count + options.Classes.Count > 0;
-        if (options.IsCi && (isNarrowed || options.Tiers.Count + options.Slices.Count > 0))
+        if (options.Part is null && options.Tiers.Count == 0)
         {
-            throw new UsageException("--ci selects its own tests. Leave out the tiers, --slice and the filters.");
-        }
-
-        if (options.Tiers.Count + options.Slices.Count == 0 && !options.IsCi)
-        {
-            options.Tiers.UnionWith(isNarrowed ? [Tier.Quick, Tier.Integration] : [Tier.Quick]);
+            options.Tiers.UnionWith(
+                options.Platform is not null ? [Tier.Integration, Tier.Long]
+                : options.Groups.Count + options.Classes.Count > 0 ? [Tier.Quick, Tier.Integration]
+                : [Tier.Quick]);
         }
 
         return options;
@@ -102,25 +95,21 @@ internal sealed class Options
             case "--class":
                 Classes.Add(value());
                 break;
-            case "--area":
-                Areas.Add(value());
-                break;
             case "--on":
                 string name = value();
                 Platform = Platform.All.FirstOrDefault(platform => platform.Name == name) ?? throw new UsageException(
                     $"--on takes one of: {string.Join(", ", Platform.All.Select(platform => platform.Name))}.");
                 break;
-            case "--slice":
-                Slices.Add(Number(value(), 1, "--slice takes a number above 0."));
+            case "--part" or "--ci":
+                Part = Part is not null ? throw new UsageException("a run has one part. Start one for each.")
+                    : option == "--ci" ? Parts.Ci
+                    : value();
                 break;
             case "--jobs":
                 Jobs = Number(value(), 1, "--jobs takes a number above 0.");
                 break;
             case "--seed":
                 SetSeed(value());
-                break;
-            case "--ci":
-                IsCi = true;
                 break;
             case "--resume":
                 Resumes = true;

@@ -2,13 +2,12 @@ namespace Ccr.TestRunner;
 
 /// <summary>A platform on which existing tests run again, as CLASS@NAME. They need no rows in the table.</summary>
 /// <param name="Name">The script eng/platforms/NAME.sh sets the platform up, and runs a command on it.</param>
-/// <param name="Slice">The slice of its long tests, counted from the last slice of the table.</param>
 /// <param name="Repeats">Selects the tests.</param>
-internal sealed record Platform(string Name, int Slice, Func<TestClass, bool> Repeats)
+internal sealed record Platform(string Name, Func<TestClass, bool> Repeats)
 {
     /// <summary>.NET 11, with the next major versions of EF Core and the drivers. Wolverine needs Npgsql 10.</summary>
     public static readonly Platform Net11 = new(
-        "net11", 1,
+        "net11",
         tests => tests is { Tier: Tier.Quick } or { Suite: "Storage" } or { Suite: "Crashes", Tier: Tier.Long }
             && !tests.TypeName.EndsWith(".WolverineTests", StringComparison.Ordinal))
     {
@@ -17,22 +16,24 @@ internal sealed record Platform(string Name, int Slice, Func<TestClass, bool> Re
     };
 
     /// <summary>The code for systems other than Linux and Windows, with the tests that a Mac runs.</summary>
-    public static readonly Platform Portable = new("portable", 3, tests => tests.Tier == Tier.Quick);
+    public static readonly Platform Portable = new("portable", tests => tests.Tier == Tier.Quick);
 
     /// <summary>Debian 13's glibc. Tests that bring their own kernel, glibc or runtime are left out.</summary>
     public static readonly Platform Debian13 = new(
-        "debian13", 2,
+        "debian13",
         tests => tests.IsIn("Artemis/Processes")
             && tests.TypeName.Split('.')[^1] is not ("KernelTests" or "NewGlibcTests" or "NextRuntimeTests"));
 
-    public static IReadOnlyList<Platform> All { get; } = [Net11, Portable, Debian13];
+    /// <summary>The oldest PostgreSQL that Ccr supports, with the quick tests of the suites that use one.</summary>
+    public static readonly Platform PostgreSql13 = new(
+        "postgresql13",
+        tests => tests is { Tier: Tier.Quick, Suite: "Brokers" or "Databases" or "EfCore" or "Http" or "Runtime" });
+
+    public static IReadOnlyList<Platform> All { get; } = [Net11, Portable, Debian13, PostgreSql13];
 
     /// <summary>False on macOS, and if the whole run has the switch of <see cref="Portable"/>.</summary>
     public static bool IsLinux =>
         OperatingSystem.IsLinux() && Environment.GetEnvironmentVariable("CCR_TEST_PORTABLE") != "1";
-
-    /// <summary>The number of slices that follow those of the table.</summary>
-    public static int SliceCount => All.Max(platform => platform.Slice);
 
     /// <summary>True if its script makes a copy of the build in artifacts/NAME.</summary>
     public bool HasOwnBuild { get; private init; }
@@ -43,7 +44,7 @@ internal sealed record Platform(string Name, int Slice, Func<TestClass, bool> Re
     private string? SuiteOfEveryRun { get; init; }
 
     /// <summary>The repetitions of these classes. Each costs as much as the tests that it repeats.</summary>
-    public IEnumerable<Cost> RowsFor(IEnumerable<Cost> classes, int lastSliceOfTable) =>
+    public IEnumerable<Cost> RowsFor(IEnumerable<Cost> classes) =>
         from row in classes
         where !row.Class.UsesConda && Repeats(row.Class)
         let tier = row.Class.Suite == SuiteOfEveryRun && row.Class.Tier != Tier.Long ? Tier.Integration : Tier.Long
@@ -58,7 +59,6 @@ internal sealed record Platform(string Name, int Slice, Func<TestClass, bool> Re
                 RepeatedTiers = [.. parts.Select(row => row.Class.Tier)],
                 Methods = [.. parts.SelectMany(row => row.Class.Methods)],
             },
-            Slice = parts.Key.Tier == Tier.Long ? lastSliceOfTable + Slice : 0,
             Seconds = parts.Sum(row => row.Seconds),
         };
 }

@@ -10,6 +10,8 @@ internal sealed class Preparation(Checkout checkout)
     /// <summary>Precompiling takes a minute in a new clone. A shorter run would not gain that back.</summary>
     private const double PrecompilingPaysFromMinutes = 3;
 
+    private static readonly string[] Levels = ["", ":integration", ":ci", ":long"];
+
     /// <summary>Builds suites. Prints the compiler's messages, and returns false, if that fails.</summary>
     public async Task<bool> BuildAsync(IEnumerable<string> suites)
     {
@@ -22,8 +24,8 @@ internal sealed class Preparation(Checkout checkout)
     }
 
     /// <summary>The tests report what is still missing afterwards.</summary>
-    public Task InstallAsync(IEnumerable<Cost> classes) =>
-        checkout.RunAsync(["eng/packages.sh", .. classes.SelectMany(row => UsersOf(row.Class)).Distinct()]);
+    public Task InstallAsync(IEnumerable<Cost> classes, Parts parts) =>
+        checkout.RunAsync(["eng/packages.sh", .. classes.SelectMany(row => UsersOf(row.Class, parts)).Distinct()]);
 
     /// <summary>Sets up the platforms of these classes. Returns those for which that has failed.</summary>
     public async Task<List<Platform>> SetUpPlatformsAsync(IEnumerable<Cost> classes)
@@ -63,20 +65,25 @@ internal sealed class Preparation(Checkout checkout)
     }
 
     /// <summary>Programs that a job has used, but that a new machine would not have got for it.</summary>
-    public IEnumerable<string> Unlisted(JobResult result)
+    public IEnumerable<string> Unlisted(JobResult result, Parts parts)
     {
-        string[] users = [.. result.Job.Classes.SelectMany(row => UsersOf(row.Class)).Distinct().Append("build")];
+        string[][] each = [.. result.Job.Classes.Select(row => UsersOf(row.Class, parts).ToArray())];
+        string[] users = [.. each.SelectMany(one => one).Distinct().Append("build")];
         return from row in File.ReadLines(checkout.PathOf(PackageTable)).Select(line => line.Split(' '))
                where result.Needs.Contains(row[0]) && !row[2..].Intersect(users).Any()
                select $"{PackageTable}: {result.Job.Name} needs {row[0]}. "
-                   + $"Add {UsersOf(result.Job.Classes.MaxBy(one => one.Class.Tier)!.Class).Last()} to its users.";
+                   + $"Add {each.MaxBy(one => one.Length)![^1]} to its users.";
     }
 
     /// <summary>Its users in the package table. A tier also gets the packages of the tiers below it.</summary>
-    private static IEnumerable<string> UsersOf(TestClass tests) =>
+    private static IEnumerable<string> UsersOf(TestClass tests, Parts parts) =>
     [
         .. tests.UsesConda ? ["conda-servers"] : Array.Empty<string>(),
-        .. new[] { tests.Suite, $"{tests.Suite}:integration", $"{tests.Suite}:long" }
-            .Take((int)tests.RepeatedTiers.DefaultIfEmpty(tests.Tier).Max() + 1),
+        .. Levels.Select(level => tests.Suite + level).Take(tests.RepeatedTiers.DefaultIfEmpty(tests.Tier).Max() switch
+        {
+            Tier.Quick => 1,
+            Tier.Integration => 2,
+            _ => parts.Of(tests) == Parts.Ci ? 3 : 4,
+        }),
     ];
 }

@@ -11,9 +11,6 @@ internal sealed class Report(string results)
     /// <summary>Faults in the tables. Each counts as a failure.</summary>
     public List<string> Problems { get; } = [];
 
-    /// <summary>True if every test has run and passed.</summary>
-    public bool IsClean => Problems.Count == 0 && _jobs.All(job => job.Failures.Count + job.Skips.Count == 0);
-
     public static void Begin() => PrintRow("group", "passed", "failed", "skipped", "minutes", "CPU minutes");
 
     /// <summary>Prints its failures at once, because the run may be stopped before its summary.</summary>

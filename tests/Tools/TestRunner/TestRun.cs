@@ -4,31 +4,26 @@ namespace Ccr.TestRunner;
 internal sealed class TestRun(Checkout checkout, Options options)
 {
     private readonly CostTable _table = CostTable.Parse(File.ReadLines(checkout.PathOf(CostTable.File)));
-    private readonly Areas _areas = new(File.ReadLines(checkout.PathOf(Areas.File)));
+    private readonly Parts _parts = new(File.ReadLines(checkout.PathOf(Parts.File)));
     private readonly Preparation _preparation = new(checkout);
-    private Rotation? _afterPass;
     private string _commit = "";
 
-    private static string Cache => Path.Combine(
-        Environment.GetEnvironmentVariable("XDG_CACHE_HOME") is { Length: > 0 } set
-            ? set
-            : Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".cache"),
-        "ccr-tests");
-
+    /// <summary>Each part has its own directory, so that it can be resumed after other runs.</summary>
     private string Results => Path.Combine(
         checkout.Artifacts,
-        options.IsCi ? "test-ci"
-        : options.Tiers.Contains(Tier.Long) || options.Slices.Count > 0 ? "test-long"
-        : "test");
-
-    private int SliceCount => _table.SliceCount + Platform.SliceCount;
+        options.Part is { } part ? $"test-{part}" : options.Tiers.Contains(Tier.Long) ? "test-long" : "test");
 
     private string PassedFile => Path.Combine(Results, "passed");
 
     /// <summary>Returns the exit code.</summary>
     public async Task<int> RunAsync()
     {
-        CheckNames();
+        if (options.Part is not (null or Parts.Ci) && !_parts.Names.Contains(options.Part))
+        {
+            throw new UsageException(
+                $"there is no part '{options.Part}'. The parts are: {string.Join(", ", _parts.Names)}.");
+        }
+
         Report report = new(Results);
         Console.Write(options.Seed == 0 ? "" : $"Repeat this run with --seed {options.Seed}.\n");
         string[] suites = options.Groups.Count > 0
@@ -43,9 +38,8 @@ internal sealed class TestRun(Checkout checkout, Options options)
 
         TestClass[] found =
             [.. suites.SelectMany(suite => Discovery.Of(checkout.Root, suite, checkout.AssemblyOf(suite)))];
-        Cost[] rows = [.. found.Select(tests => _table.Of(tests, _areas))];
-        List<Cost> all = [.. rows, .. Platform.All.SelectMany(platform => platform.RowsFor(rows, _table.SliceCount))];
-        List<Cost> selected = WithoutPassed(options.IsCi ? await SelectForCiAsync(all) : Select(all));
+        List<Cost> all = Selection.WithRepetitions([.. found.Select(_table.Of)]);
+        List<Cost> selected = WithoutPassed(Selection.Of(all, options, _parts));
         if (options.Lists)
         {
             Console.WriteLine(string.Join('\n', new CostTable(selected).ToLines()));
@@ -57,12 +51,7 @@ internal sealed class TestRun(Checkout checkout, Options options)
         {
             _table.Obsolete(found, suites).ForEach(_table.Remove);
             await File.WriteAllLinesAsync(checkout.PathOf(CostTable.File), _table.ToLines());
-            report.Problems.AddRange(_table.OverBudget());
-        }
-
-        if (report.IsClean && _afterPass is not null)
-        {
-            await _afterPass.WriteAsync(Cache);
+            report.Problems.AddRange(_table.OverBudget(_parts));
         }
 
         return report.End();
@@ -75,60 +64,6 @@ internal sealed class TestRun(Checkout checkout, Options options)
             Path.Combine(checkout.Root, "tests", "Suites", suite), $"{name}.cs", SearchOption.AllDirectories).Any())
             .ToArray())];
         return each is [] || each.Any(suites => suites is []) ? null : [.. each.SelectMany(one => one).Distinct()];
-    }
-
-    private void CheckNames()
-    {
-        if (options.Areas.Except(_areas.All).FirstOrDefault() is { } area)
-        {
-            throw new UsageException($"there is no area '{area}'. The areas are: {string.Join(", ", _areas.All)}.");
-        }
-
-        if (options.Slices.Any(slice => slice > SliceCount))
-        {
-            throw new UsageException($"the slices are 1 to {SliceCount}.");
-        }
-    }
-
-    private List<Cost> Select(List<Cost> all)
-    {
-        List<Cost> narrowed =
-        [
-            .. all.Where(row => options.Groups.Count == 0 || options.Groups.Any(row.Class.IsIn))
-                .Where(row => options.Classes.Count == 0 || options.Classes.Contains(row.Class.TypeName.Split('.')[^1]))
-                .Where(row => options.Areas.Count == 0 || options.Areas.Contains(row.Area))
-                .Where(row => options.Platform is null || row.Class.Platform == options.Platform),
-        ];
-        List<Cost> selected =
-            narrowed.FindAll(row => options.Tiers.Contains(row.Class.Tier) || options.Slices.Contains(row.Slice));
-        IEnumerable<string> tiers = narrowed.Select(row => $"--{row.Class.Tier}".ToLowerInvariant()).Distinct();
-        return selected.Count > 0 ? selected : throw new UsageException(
-            narrowed.Count == 0 ? "no test matches." : $"no test matches. Try {string.Join(" or ", tiers)}.");
-    }
-
-    private async Task<List<Cost>> SelectForCiAsync(List<Cost> all)
-    {
-        Rotation rotation = await Rotation.ReadAsync(checkout, Cache, SliceCount);
-        int slice = rotation.Slice;
-        if (!options.Lists)
-        {
-            await rotation.WriteAsync(Cache); // so that a new machine repeats a slice that fails
-        }
-
-        CiSelection selection = CiSelection.Of(all, _areas, await rotation.ChangesAsync(checkout), slice);
-        Console.WriteLine($"Slice {slice} of {SliceCount} is next. Repeat it with ./ccr test --slice {slice}.");
-        string changed = string.Join(", ", selection.ChangedAreas.DefaultIfEmpty("none"));
-        Console.WriteLine($"Areas changed since {(rotation.Since is "" ? "the start" : rotation.Since)}: {changed}.");
-        if (selection.Deferred.Count > 0)
-        {
-            Console.WriteLine(
-                $"{selection.Deferred.Count} of their long classes do not fit this run, and wait for their slices. "
-                + $"They take {selection.Deferred.Sum(row => row.Minutes):0} minutes: ./ccr test --long"
-                + string.Concat(selection.Deferred.Select(row => $" --area {row.Area}").Distinct()));
-        }
-
-        _afterPass = new Rotation(await checkout.GitAsync("rev-parse", "--short=8", "HEAD"), (slice % SliceCount) + 1);
-        return selection.Classes;
     }
 
     private List<Cost> WithoutPassed(List<Cost> selected)
@@ -151,7 +86,7 @@ internal sealed class TestRun(Checkout checkout, Options options)
         }
 
         Directory.CreateDirectory(Results);
-        await _preparation.InstallAsync(selected);
+        await _preparation.InstallAsync(selected, _parts);
         foreach (Platform failed in await _preparation.SetUpPlatformsAsync(selected))
         {
             int classes = selected.RemoveAll(row => row.Class.Platform == failed);
@@ -187,7 +122,7 @@ internal sealed class TestRun(Checkout checkout, Options options)
     private async Task FinishAsync(JobResult result, Report report)
     {
         report.Add(result);
-        report.Problems.AddRange(_preparation.Unlisted(result));
+        report.Problems.AddRange(_preparation.Unlisted(result, _parts));
         await File.AppendAllLinesAsync(
             PassedFile, result.PassedClasses.Select(row => PassedClasses.LineOf(row.Class, _commit)));
         if (options.Records)

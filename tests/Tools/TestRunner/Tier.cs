@@ -9,6 +9,6 @@ internal enum Tier
     /// <summary>Every CI run has it.</summary>
     Integration,
 
-    /// <summary>CI runs it when its area has changed, or when its slice is next.</summary>
+    /// <summary>CI or one part runs it. See tests/parts.txt.</summary>
     Long,
 }

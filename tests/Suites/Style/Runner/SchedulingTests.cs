@@ -76,7 +76,7 @@ public sealed class SchedulingTests
     }
 
     private static Job JobOf(double cores) => new(
-        "job", [new Cost(new TestClass("Core", "A", Tier.Quick) { Methods = ["One", "Two"] }, "core", 0, cores, 1)]);
+        "job", [new Cost(new TestClass("Core", "A", Tier.Quick) { Methods = ["One", "Two"] }, cores, 1)]);
 
     private static Job[] TakeAll(Scheduler scheduler, double idleCores) =>
         [.. Enumerable.Range(0, 9).Select(_ => scheduler.Take(idleCores)).OfType<Job>()];

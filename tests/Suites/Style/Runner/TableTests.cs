@@ -9,69 +9,78 @@ public sealed class TableTests
 
     private static CostTable Costs => CostTable.Parse(File.ReadLines(s_checkout.PathOf(CostTable.File)));
 
-    private static Areas Areas => new(File.ReadLines(s_checkout.PathOf(Areas.File)));
+    private static Parts Parts => new(File.ReadLines(s_checkout.PathOf(Parts.File)));
 
     [Fact]
-    public void Each_tier_and_each_slice_keeps_its_budget() => Finding.None(Costs.OverBudget());
+    public void Each_tier_keeps_its_budget() => Finding.None(Costs.OverBudget(Parts));
 
     [Fact]
-    public void A_tier_or_slice_over_its_budget_is_named()
+    public void A_tier_over_its_budget_is_named()
     {
         CostTable table = CostTable.Parse(
-            ["Core A quick core - 1 3600", "Core B integration core - 1 1", "Core C long core 2 all 3600"]);
+            ["Core A quick 1 3600", "Core B integration 1 1", "Core C long all 3600", "Http D long all 600"]);
 
         Assert.Collection(
-            table.OverBudget(),
+            table.OverBudget(new Parts(["[ci]", "Core", "[transactions]", "Http"])),
             line => Assert.Contains("the quick tier takes 30", line, StringComparison.Ordinal),
-            line => Assert.Contains("slice 2 takes 60", line, StringComparison.Ordinal));
+            line => Assert.Contains("CI's long tier takes 60", line, StringComparison.Ordinal));
     }
 
+    /// <summary>Each suite also gets a new class in each tier, so that classes without a row count too.</summary>
     [Fact]
-    public void Each_area_has_paths_and_long_tests()
+    public void Every_test_is_in_CI_or_in_one_part()
     {
-        Assert.Equal(Areas.All, Costs.Rows.Select(row => row.Area).Distinct().Order(StringComparer.Ordinal));
-        Assert.All(Areas.All, area => Assert.Contains(Costs.Rows, row => row.Area == area && row.Slice > 0));
+        CostTable costs = Costs;
+        List<Cost> all = Selection.WithRepetitions(
+        [
+            .. costs.Rows,
+            .. from suite in s_checkout.Suites
+               from tier in Enum.GetValues<Tier>()
+               select costs.Of(new TestClass($"{suite}/New", $"{suite}.NewTests", tier)),
+        ]);
+        string[][] commands = [[], ["--ci"], .. Parts.Names.Select(name => new[] { "--part", name })];
+
+        Assert.Equal(
+            all.Select(row => row.Class.Key).Order(),
+            commands.SelectMany(command => Selection.Of(all, Options.Parse(command, group => group), Parts))
+                .Select(row => row.Class.Key).Order());
+        Assert.Equal(
+            ["./ccr lint", "./ccr test", "./ccr test --ci"],
+            File.ReadLines(s_checkout.PathOf(".ci/run"))
+                .Where(line => line.StartsWith("step ./ccr ", StringComparison.Ordinal)).Select(line => line[5..]));
     }
 
     [Fact]
-    public void Each_path_of_an_area_exists() => Finding.None(
-        from prefix in Areas.Prefixes
-        where !Repository.Files.Any(file => file.Path.StartsWith(prefix, StringComparison.Ordinal))
-        select $"{Areas.File}: no file begins with {prefix}");
+    public void Each_entry_of_a_part_exists() => Finding.None(
+        from entry in Parts.Entries.Except([TestClass.Conda, .. Platform.All.Select(one => $"@{one.Name}")])
+        let path = Path.Combine(s_checkout.SuitesDirectory, entry)
+        where !Directory.Exists(path) && !File.Exists($"{path}.cs")
+        select $"{Parts.File}: {entry} is no directory, class or repetition");
 
     [Fact]
-    public void No_slice_is_empty() => Assert.Equal(
-        Enumerable.Range(1, Costs.SliceCount), Costs.Rows.Select(row => row.Slice).Except([0]).Order());
+    public void Contributing_says_when_to_run_each_part() => Assert.All(
+        Parts.Names,
+        name => Assert.Contains($"| `{name}` |", ManualPage.Read("CONTRIBUTING.md"), StringComparison.Ordinal));
 
     [Theory]
-    [InlineData("Core A long core - 1 1")] // no slice would run it
-    [InlineData("Core A quick core 1 1 1")]
-    [InlineData("Core A slow core - 1 1")]
-    [InlineData("Core A quick core - 0 1")]
-    [InlineData("Core A quick core - 1 1,5")]
-    [InlineData("Core A quick core - 1")]
+    [InlineData("Core A slow 1 1")]
+    [InlineData("Core A quick 0 1")]
+    [InlineData("Core A quick 1 1,5")]
+    [InlineData("Core A quick 1")]
     public void A_wrong_row_is_rejected(string row) => Assert.Contains(
         row, Assert.Throws<UsageException>(() => CostTable.Parse([row])).Message, StringComparison.Ordinal);
 
     [Fact]
-    public void Recording_keeps_the_slice_of_a_class_and_gives_a_new_one_the_cheapest()
+    public void Recording_keeps_all_cores_and_adds_a_new_class()
     {
-        CostTable table = CostTable.Parse(["Core A long core 1 all 90", "Core B long core 2 1 10"]);
+        CostTable table = CostTable.Parse(["Core A long all 90", "Core B long 1 10"]);
 
-        table.Record(table.Of(new TestClass("Core", "A", Tier.Long), Areas).With(seconds: 80, cpuSeconds: 8));
-        table.Record(table.Of(new TestClass("Artemis", "C", Tier.Long), Areas).With(seconds: 20, cpuSeconds: 10));
+        table.Record(table.Of(new TestClass("Core", "A", Tier.Long)).With(seconds: 80, cpuSeconds: 8));
+        table.Record(table.Of(new TestClass("Artemis", "C", Tier.Long)).With(seconds: 20, cpuSeconds: 10));
 
         Assert.Equal(
-            ["Artemis C long artemis 2 0.5 20.0", "Core A long core 1 all 80.0", "Core B long core 2 1 10.0"],
+            ["Artemis C long 0.5 20.0", "Core A long all 80.0", "Core B long 1 10.0"],
             table.ToLines().Skip(1).Select(line => line.Replace('\t', ' ')));
-    }
-
-    [Fact]
-    public void A_long_class_without_a_row_runs_in_a_slice_of_its_directory()
-    {
-        CostTable table = CostTable.Parse(["Core A long core 1 all 90", "Http B long services 2 1 10"]);
-
-        Assert.Equal(1, table.Of(new TestClass("Core", "New", Tier.Long), Areas).Slice);
     }
 
     [Theory]
