@@ -89,10 +89,10 @@ internal static class DriverTraits
     /// <summary>The same for a connector of Npgsql, which a transaction keeps after its connection is closed.</summary>
     internal static bool IsFailedSession(object? connector) => StatusOf(connector) == NpgsqlNames.Failed.Name;
 
-    /// <summary>PostgreSQL 14 and later report it without being asked.</summary>
+    /// <summary>PostgreSQL 14 and later report it without being asked. A server that does not may be one.</summary>
     internal static bool MayBeHotStandby(DbConnection connection) =>
         NpgsqlNames.ServerParameters.ValueOf(connection) is IReadOnlyDictionary<string, string> reported
-            ? reported.GetValueOrDefault("in_hot_standby") == "on"
+            ? reported.GetValueOrDefault("in_hot_standby") != "off"
             : NpgsqlNames.Standby.ProblemOf(connection) is not null;
 
     /// <summary>The socket of an open connection of Npgsql or MySqlConnector; otherwise null.</summary>
