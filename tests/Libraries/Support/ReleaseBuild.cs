@@ -6,7 +6,10 @@ namespace Ccr.TestSupport;
 public static class ReleaseBuild
 {
     /// <summary>The latest release.</summary>
-    public const string Last = "3ea278a1";
+    public const string Last = "824f871f";
+
+    /// <summary>Release 0.4.0. It lacks the notice "visible" and the refusal "effect-outside".</summary>
+    public const string Fifth = "3ea278a1";
 
     /// <summary>Release 0.3.0. It lacks snapshots, message options and the write log.</summary>
     public const string Fourth = "84610335";

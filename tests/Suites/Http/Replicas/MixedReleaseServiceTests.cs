@@ -7,15 +7,17 @@ using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 
-/// <summary>A process of the last release is the caller or the service.</summary>
+/// <summary>A process of a release is the caller or the service.</summary>
 [Trait("Category", "Long")]
 [Needs("git")]
 public sealed class MixedReleaseServiceTests(World world, ITestOutputHelper output) : ReplicaServiceTest(world, output)
 {
-    [Fact]
-    public async Task An_old_service_commits_and_rolls_back()
+    [Theory]
+    [InlineData(ReleaseBuild.Fifth)]
+    [InlineData(ReleaseBuild.Last)]
+    public async Task An_old_service_commits_and_rolls_back(string release)
     {
-        Uri depot = await StartReleaseAsync([.. SettingsOf("depot", Depot), "--Ccr:ServeAs=depot"]);
+        Uri depot = await StartReleaseAsync(release, [.. SettingsOf("depot", Depot), "--Ccr:ServeAs=depot"]);
         WebApplication shop = await StartCallerAsync(depot);
 
         await Assert.ThrowsAsync<FormatException>(
@@ -23,8 +25,10 @@ public sealed class MixedReleaseServiceTests(World world, ITestOutputHelper outp
         await SellAsync(shop, depot, requests: 2);
     }
 
-    [Fact]
-    public async Task An_old_caller_retries_a_conflict_but_not_an_effect_outside_the_transaction()
+    [Theory]
+    [InlineData(ReleaseBuild.Fifth)]
+    [InlineData(ReleaseBuild.Last)]
+    public async Task An_old_caller_retries_a_conflict_but_not_an_effect_outside_the_transaction(string release)
     {
         (int attempts, int charges) = (0, 0);
         WebApplication bank = await StartAsync(
@@ -49,7 +53,7 @@ public sealed class MixedReleaseServiceTests(World world, ITestOutputHelper outp
             });
         });
         Uri shop = await StartReleaseAsync(
-            [.. SettingsOf("shop", Shop), $"--Ccr:Services:depot={depot.Urls.First()}/"]);
+            release, [.. SettingsOf("shop", Shop), $"--Ccr:Services:depot={depot.Urls.First()}/"]);
         using HttpClient http = new();
 
         using HttpResponseMessage retried = await http.PostAsync(new Uri(shop, "run/conflict/1"), null);
@@ -61,10 +65,10 @@ public sealed class MixedReleaseServiceTests(World world, ITestOutputHelper outp
         await ExpectAsync(2, 0, 0);
     }
 
-    private async Task<Uri> StartReleaseAsync(string[] settings)
+    private async Task<Uri> StartReleaseAsync(string release, string[] settings)
     {
         string program = await ReleaseBuild.OfAsync(
-            ReleaseBuild.Last, "tests/Programs/HttpWorker", "Ccr.HttpWorker.dll", isCurrent: true);
+            release, "tests/Programs/HttpWorker", "Ccr.HttpWorker.dll", isCurrent: true);
         TestCommand command = new(["dotnet", program, "replica", "never", .. settings]);
         return new Uri(await Keep(new Child(command.Start())).LineAsync());
     }

@@ -5,7 +5,7 @@ public sealed class ReleasedApiTests
 {
     /// <summary>Each release has all that the one before it had, so only the soak repeats the earlier ones.</summary>
     public static TheoryData<string> Releases => Checkout.IsSoak
-        ? ["3e8b2c7", "2f236be", ReleaseBuild.Third, ReleaseBuild.Fourth, ReleaseBuild.Last]
+        ? ["3e8b2c7", "2f236be", ReleaseBuild.Third, ReleaseBuild.Fourth, ReleaseBuild.Fifth, ReleaseBuild.Last]
         : [ReleaseBuild.Last];
 
     /// <summary>The SDK also finds what no list shows, such as a lost base class.</summary>

@@ -6,7 +6,7 @@ internal sealed class Release
     internal const string First = "3e8b2c7";
     internal const string Second = "2f236be";
     internal const string Third = ReleaseBuild.Third;
-    internal const string Fifth = "3ea278a1";
+    internal const string Fifth = ReleaseBuild.Fifth;
     internal const string Last = ReleaseBuild.Last;
 
     private readonly string _directory;

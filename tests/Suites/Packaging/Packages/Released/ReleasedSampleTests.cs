@@ -7,7 +7,7 @@ namespace Ccr.Packages;
 [Trait("Category", "Long")]
 public sealed partial class ReleasedSampleTests : IDisposable
 {
-    private static readonly string[] Releases = ["3e8b2c7", "2f236be", "53056bd", "84610335", "3ea278a1"];
+    private static readonly string[] Releases = ["3e8b2c7", "2f236be", "53056bd", "84610335", "3ea278a1", "824f871f"];
 
     private readonly Newcomer _user = new();
 
