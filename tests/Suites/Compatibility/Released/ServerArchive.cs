@@ -6,6 +6,9 @@ internal sealed record ServerArchive(string Release, string Engine)
     /// <summary>Release 0.4.0.</summary>
     internal const string Fifth = "3ea278a1";
 
+    /// <summary>Release 0.5.0.</summary>
+    internal const string Sixth = "824f871f";
+
     internal string Name { get; init; } = Engine;
 
     /// <summary>The data directory in the archive.</summary>

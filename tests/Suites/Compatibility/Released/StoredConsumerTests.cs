@@ -75,7 +75,7 @@ public sealed class StoredConsumerTests
         return handled.First();
     }
 
-    private static ValueTask PublishAsync(IChannel channel, JsonNode message)
+    internal static ValueTask PublishAsync(IChannel channel, JsonNode message, string queue = Queue)
     {
         BasicProperties properties = new()
         {
@@ -87,6 +87,6 @@ public sealed class StoredConsumerTests
                 one => one.Key,
                 one => one.Value!.GetValueKind() == JsonValueKind.Number ? (object?)(long)one.Value : $"{one.Value}"),
         };
-        return channel.BasicPublishAsync("", Queue, true, properties, Encoding.UTF8.GetBytes($"{message["body"]}"));
+        return channel.BasicPublishAsync("", queue, true, properties, Encoding.UTF8.GetBytes($"{message["body"]}"));
     }
 }

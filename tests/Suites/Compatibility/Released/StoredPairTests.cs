@@ -44,10 +44,8 @@ public sealed class StoredPairTests
         await Archive.RunAsync("sh", "-ec", AdoptCatalog, machine.PathOf(""));
 
         ServiceProcess restart = await RestartAsync(machine, node);
-        if ((SavedRegisters & ~X86Base.CpuId(0xD, 0).Eax) != 0)
+        if (await IsRefusedAsync(machine, restart))
         {
-            await machine.AssertExitsAsync(1, restart);
-            Assert.Contains("which this one lacks", machine.OutputOf(restart), StringComparison.Ordinal);
             return;
         }
 
@@ -64,19 +62,84 @@ public sealed class StoredPairTests
         await WaitAsync(
             () => Read($"{node}-groups/groups/{Group}/status.json").Contains("fresh start", StringComparison.Ordinal));
 
-        async Task WaitAsync(Func<bool> condition)
+        Task WaitAsync(Func<bool> condition) => UntilAsync(machine, restart, condition);
+    }
+
+    /// <summary>
+    /// The pair of release 824f871f has a write log of version 3. Checkpoint 6 has step 4, and step 5 was only in that
+    /// log. The program reports whether a mapping still has its MADV_RANDOM.
+    /// </summary>
+    [Theory]
+    [InlineData("tokyo")]
+    [InlineData("osaka")]
+    public async Task New_checkpoints_have_the_writes_that_the_stored_jacket_logs(string node)
+    {
+        using OriginalMachine machine = await OriginalMachine.UnpackAsync("pair", ServerArchive.Sixth);
+        GroupFolder group = new(machine.PathOf($"{node}-groups"), Group);
+        string Read(string name) => File.ReadAllText(machine.PathOf(name));
+        Assert.Equal(6, Newest(group));
+
+        ServiceProcess restart = await RestartAsync(machine, node);
+        if (await IsRefusedAsync(machine, restart))
         {
-            await Until.TrueAsync(
-                () => Task.FromResult(restart.HasExited || condition()), () => machine.OutputOf(restart),
-                Wait.Limit * 4);
-            Assert.False(restart.HasExited, machine.OutputOf(restart));
+            return;
         }
+
+        // The server tracks a file from its first change on, so the later steps are read through the log.
+        for (int step = 6; step <= 8; step++)
+        {
+            await StepAsync(step);
+        }
+
+        restart.Kill();
+        await Archive.RunAsync("flock", Path.Combine(group.Root, "lock"), "true"); // waits for the server's end
+        File.Delete(machine.PathOf("data/large"));
+        restart = Resume(machine, node);
+        await StepAsync(9);
+
+        async Task StepAsync(int step)
+        {
+            await CheckpointAsync();
+            await File.AppendAllTextAsync(machine.PathOf("steps"), "x");
+            await UntilAsync(machine, restart, () => Read("data/report") == $"step={step} advice=1\n");
+            Assert.Equal(
+                Enumerable.Range(1, step).Select(one => (one * StepBytes, 'x')),
+                Read("data/large").Index().Where(one => one.Item != '.'));
+            await CheckpointAsync();
+        }
+
+        // The first of two checkpoints may have begun before the call.
+        async Task CheckpointAsync()
+        {
+            long before = Newest(group);
+            await UntilAsync(machine, restart, () => Newest(group) > before + 1);
+        }
+    }
+
+    /// <summary>Asserts the refusal if this processor lacks the saved registers.</summary>
+    private static async Task<bool> IsRefusedAsync(OriginalMachine machine, ServiceProcess restart)
+    {
+        if ((SavedRegisters & ~X86Base.CpuId(0xD, 0).Eax) == 0)
+        {
+            return false;
+        }
+
+        await machine.AssertExitsAsync(1, restart);
+        Assert.Contains("which this one lacks", machine.OutputOf(restart), StringComparison.Ordinal);
+        return true;
+    }
+
+    private static async Task UntilAsync(OriginalMachine machine, ServiceProcess restart, Func<bool> condition)
+    {
+        await Until.TrueAsync(
+            () => Task.FromResult(restart.HasExited || condition()), () => machine.OutputOf(restart), Wait.Limit * 4);
+        Assert.False(restart.HasExited, machine.OutputOf(restart));
     }
 
     private static long Newest(GroupFolder group) => GroupReport.Read(group).Checkpoints
         .LastOrDefault(checkpoint => checkpoint.Status == CheckpointStatus.Committed)?.Number ?? 0;
 
-    /// <summary>Starts the node and the witness. The group resumes in a PID namespace, and ends with it.</summary>
+    /// <summary>Starts the node and the witness, and resumes the group.</summary>
     private static async Task<ServiceProcess> RestartAsync(OriginalMachine machine, string node)
     {
         ServiceProcess StartNode(string name, string peer) => machine.Start(
@@ -89,11 +152,14 @@ public sealed class StoredPairTests
 
         machine.Start("ccrctl", "--data", "kyoto", "artemis", "witness", "--listen", "127.0.0.1:26653");
         await machine.LocateAsync(node, "kyoto.witness");
-        return machine.Run(
-        [
-            "unshare", "--pid", "--kill-child", "--mount-proc", "sh", "-c", "\"$@\"; exit $?", "sh",
-            Environment.ProcessPath!, "/var/tmp/programs/ccrctl.dll", "--data", node, "artemis", "restart", Group,
-            "--dir", $"{node}-groups", "--every", "200ms", "--alone-after", "1s",
-        ]);
+        return Resume(machine, node);
     }
+
+    /// <summary>The group resumes in a PID namespace, and ends with it.</summary>
+    private static ServiceProcess Resume(OriginalMachine machine, string node) => machine.Run(
+    [
+        "unshare", "--pid", "--kill-child", "--mount-proc", "sh", "-c", "\"$@\"; exit $?", "sh",
+        Environment.ProcessPath!, "/var/tmp/programs/ccrctl.dll", "--data", node, "artemis", "restart", Group,
+        "--dir", $"{node}-groups", "--every", "200ms", "--alone-after", "1s",
+    ]);
 }

@@ -123,11 +123,14 @@ internal sealed class StoredServer : IAsyncDisposable
     }
 
     /// <summary>Runs ccrctl on the store.</summary>
-    internal async Task<(int Code, string Output)> AskAsync(params string[] arguments)
+    internal Task<(int Code, string Output)> AskAsync(params string[] arguments) => AskInAsync("orders", arguments);
+
+    /// <summary>Runs ccrctl on the store in that database.</summary>
+    internal async Task<(int Code, string Output)> AskInAsync(string database, params string[] arguments)
     {
         using StringWriter output = new();
         int code = await CommandLine.RunAsync(
-            [.. arguments, "--store", TextOf("orders"), "--kind", _archive.Engine],
+            [.. arguments, "--store", TextOf(database), "--kind", _archive.Engine],
             new Terminal(output, output, TextReader.Null, interactive: false), CancellationToken.None);
         return (code, output.ToString());
     }
