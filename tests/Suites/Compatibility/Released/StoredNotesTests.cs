@@ -133,7 +133,7 @@ public sealed class StoredNotesTests : IAsyncLifetime
             await using RabbitMqConsumer consumer = new(ccr, new(_broker.Address, Queue), (_, cancel) =>
             {
                 orders.Shut();
-                return Task.Delay(Timeout.Infinite, cancel);
+                return new TaskCompletionSource().Task.WaitAsync(cancel);
             });
             await consumer.StartAsync(CancellationToken.None);
             await Until.TrueAsync(
