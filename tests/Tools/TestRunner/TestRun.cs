@@ -40,6 +40,13 @@ internal sealed class TestRun(Checkout checkout, Options options)
             [.. suites.SelectMany(suite => Discovery.Of(checkout.Root, suite, checkout.AssemblyOf(suite)))];
         List<Cost> all = Selection.WithRepetitions([.. found.Select(_table.Of)]);
         List<Cost> selected = WithoutPassed(Selection.Of(all, options, _parts));
+        if (options.Lists || selected.Exists(row => row.Class.Tier == Tier.Long))
+        {
+            await Console.Error.WriteLineAsync(
+                $"{selected.Count} classes take {selected.Sum(row => row.Minutes):0.0} minutes on two cores, "
+                + $"by {CostTable.File}.");
+        }
+
         if (options.Lists)
         {
             Console.WriteLine(string.Join('\n', new CostTable(selected).ToLines()));
