@@ -9,7 +9,8 @@ namespace Ccr.ModelContract.Tests;
 /// <summary>
 /// Runs lines of the form "SESSION: STEP => RESULT". A step is SQL, "until SQL", "resume", "cancel" or "close". A
 /// result is rows, an error code, "lost" or "waits". Without one, the step must only succeed. A variable such as $x
-/// takes the first result that it is compared with. The session "pooled" has a pool, and "clone" is on the clone.
+/// takes the first result that it is compared with. The session "clone" is on the clone. The session "pooled" has a
+/// pool, which the step "clear" clears.
 /// </summary>
 internal sealed partial class ContractScript(IContractServer server) : IAsyncDisposable
 {
@@ -92,6 +93,9 @@ internal sealed partial class ContractScript(IContractServer server) : IAsyncDis
                 return "";
             case ["close"] when _connections.Remove(session, out DbConnection? closed):
                 await closed.DisposeAsync();
+                return "";
+            case ["clear"]:
+                DriverInternals.Clear(_sources[session]);
                 return "";
             case ["cancel"]:
                 _last[session].Command.Cancel();

@@ -68,6 +68,12 @@ internal static class MariaDbContract
         b: KILL CONNECTION $pooled
         b: until SELECT count(*) FROM information_schema.processlist WHERE id = $pooled => 0
         pooled: SELECT CONNECTION_ID() => not $pooled
+        # A cleared pool closes a session that was in use, when that is returned.
+        pooled: SELECT CONNECTION_ID() => $cleared
+        pooled: clear
+        pooled: SELECT CONNECTION_ID() => $cleared
+        pooled: close
+        pooled: SELECT CONNECTION_ID() => not $cleared
         # A crash keeps a prepared branch, and the table's number.
         b: SELECT table_id FROM information_schema.innodb_sys_tables WHERE name = 'test/t' => $table
         b: XA START 'two','b',1; INSERT INTO t VALUES (2); XA END 'two','b',1; XA PREPARE 'two','b',1

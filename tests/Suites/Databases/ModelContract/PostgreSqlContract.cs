@@ -99,6 +99,13 @@ internal static class PostgreSqlContract
         b: SELECT pg_terminate_backend($pooled) => t
         b: until SELECT count(*) FROM pg_stat_activity WHERE pid = $pooled => 0
         pooled: SELECT 1 => lost
+        pooled: close
+        # A cleared pool closes a session that was in use, when that is returned.
+        pooled: SELECT pg_backend_pid() => $cleared
+        pooled: clear
+        pooled: SELECT pg_backend_pid() => $cleared
+        pooled: close
+        pooled: SELECT pg_backend_pid() => not $cleared
         """;
 
     public const string CrashAndClone = """

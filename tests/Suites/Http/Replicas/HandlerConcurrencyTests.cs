@@ -2,6 +2,7 @@ using System.Transactions;
 using Ccr.Client;
 using Ccr.Databases.Testing;
 using Ccr.Protocol.Messages;
+using Dapper;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Xunit.Abstractions;
@@ -35,6 +36,37 @@ public sealed class HandlerConcurrencyTests(World world, ITestOutputHelper outpu
         await Task.WhenAll(SellAsync(shop, audited), SellAsync(shop, audited));
 
         Assert.Equal(2, await CountAsync(Depot, 0));
+    }
+
+    /// <summary>The handler sends no more statements, so the driver cannot know that the session is gone.</summary>
+    [Fact]
+    public async Task The_pool_drops_a_session_that_a_rollback_has_terminated()
+    {
+        TaskCompletionSource<int> session = new();
+        TaskCompletionSource released = new();
+        WebApplication depot = await StartServiceAsync(
+            settings: [$"--ConnectionStrings:own={ConnectionStringOf(Depot, "Maximum Pool Size=1")}"],
+            map: app => app.MapPost("/stuck", async (CcrRuntime ccr) =>
+            {
+                await InsertAsync(ccr, 0);
+                session.SetResult(await (await ccr.OpenAsync("own")).QuerySingleAsync<int>("SELECT pg_backend_pid()"));
+                await released.Task;
+            }));
+        Uri address = new(depot.Urls.First());
+        WebApplication shop = await StartCallerAsync(address);
+        using CancellationTokenSource givesUp = new();
+        Task stuck = CcrOf(shop).RunAsync(
+            cancel => ClientOf(shop).PostAsync(new Uri(address, "stuck"), null, cancel), givesUp.Token);
+        int pid = await session.Task.WaitAsync(Wait.Token());
+        string query = $"SELECT count(*) FROM pg_stat_activity WHERE pid = {pid}";
+
+        await givesUp.CancelAsync();
+        await Until.TrueAsync(async () => await AskAsync(Depot, query) == "0", "the rollback terminates the session");
+        released.SetResult();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => stuck);
+
+        await SellAsync(shop, address); // one attempt, which waits for the pool's only connection
+        await ExpectAsync(0, 0, 0);
     }
 
     /// <summary>The gateway plays a service that has begun to prepare between two attempts of one request.</summary>

@@ -25,6 +25,9 @@ internal sealed class Link(INetwork network, Server server)
 
     public Server Server => server;
 
+    /// <summary>How often its pool had been cleared when it was opened.</summary>
+    public int Generation { get; init; }
+
     public NpgsqlConnector Connector => field ??= new(this);
 
     public Session? Session { get; private set; }

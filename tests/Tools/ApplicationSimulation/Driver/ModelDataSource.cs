@@ -10,6 +10,7 @@ internal sealed class ModelDataSource : DbDataSource
     private readonly Stack<Link> _idle = [];
     private readonly string _application;
     private bool _pools;
+    private int _generation;
 
     public ModelDataSource(INetwork network, string connectionString)
     {
@@ -26,9 +27,10 @@ internal sealed class ModelDataSource : DbDataSource
 
     public Server Server { get; }
 
-    /// <summary>Ccr calls it by its name, as it does Npgsql's.</summary>
+    /// <summary>Closes the idle links now, and the others when they are returned. Ccr finds it by its name.</summary>
     public void Clear()
     {
+        _generation++;
         while (TakeIdle() is { } link)
         {
             link.Break();
@@ -47,13 +49,13 @@ internal sealed class ModelDataSource : DbDataSource
             }
         }
 
-        Link link = new(_network, Server);
+        Link link = new(_network, Server) { Generation = _generation };
         return (link, link.ConnectAsync(_application));
     }
 
     public void Return(Link link)
     {
-        if (_pools && !link.IsBroken)
+        if (_pools && !link.IsBroken && link.Generation == _generation)
         {
             link.Reset();
             lock (_idle)

@@ -26,8 +26,7 @@ internal sealed class OverloadCheck(Deployment world, Replica replica)
 
     public void Ended(Call call)
     {
-        // A rollback ends the session of a handler that goes on. The simulated pool hands that session out again.
-        int retries = call.Attempts.SkipLast(1).Count(one => !one.HasDatabaseError);
+        int retries = call.Attempts.Count - 1;
         _retries += retries;
         _commits += call.Told == Told.Committed ? 1 : 0;
         if (retries > RetriesOfCall || _retries > Reserve + (_commits / CommitsPerRetry))

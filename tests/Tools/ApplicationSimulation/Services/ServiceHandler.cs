@@ -1,4 +1,3 @@
-using System.Data.Common;
 using Ccr.ApplicationSimulation.World;
 using Microsoft.AspNetCore.Http;
 
@@ -90,7 +89,6 @@ internal sealed class ServiceHandler(Deployment world, Replica replica, CcrRunti
 
     private void ReportFailure(ServiceCall request, Exception error)
     {
-        request.Attempt.HasDatabaseError |= error is DbException;
         world.Transcript.Event(replica.Name, "failed handler", $"{request} {error.GetType().Name}: {error.Message}");
         if (!Workload.IsExpected(error) && !replica.Process.IsDead)
         {

@@ -29,9 +29,6 @@ internal sealed record Attempt(Call Call, long Number)
 
     public List<ServiceCall> Requests { get; } = [];
 
-    /// <summary>True if a service's database has failed a statement, as after the end of its session.</summary>
-    public bool HasDatabaseError { get; set; }
-
     public override string ToString() => $"attempt {Number} of call {Call.Number}";
 }
 
