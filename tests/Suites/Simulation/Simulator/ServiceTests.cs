@@ -34,14 +34,6 @@ public sealed class ServiceTests
         Assert.Equal(runs[0][2..].Select(one => one.Hash), runs[1].Select(one => one.Hash));
     }
 
-    [Theory]
-    [Trait("Category", "Long")]
-    [InlineData(8116, "empty retry budget")] // the begin of a parallel call meets the overload
-    [InlineData(8539, "empty retry budget")] // a consequence of the rollback comes before its reason
-    [InlineData(9671, "handler RespondsEarly")] // requests meet in two branches at one service
-    public async Task A_seed_with_a_rare_race_in_a_diamond_holds(int seed, string happens) =>
-        Assert.Contains(happens, Assert.Single(await HoldAsync(seed, seed, jobs: 1, hasServices: true)).Counts.Keys);
-
     [Fact]
     [Trait("Category", "Long")]
     public async Task Eighty_seeds_hold_and_reach_every_kind_of_event() =>

@@ -62,7 +62,9 @@ internal sealed class ServiceHandler(Deployment world, Replica replica, CcrRunti
         (request.RunsIn, request.RanIn, request.Executions) = (replica, replica, request.Executions + 1);
         try
         {
-            await RespondAsync(http, request, handling);
+            await (world is { HasFaults: true, Plan.Services.IsRace: true }
+                ? workload.Races.HandleAsync(http, request)
+                : RespondAsync(http, request, handling));
         }
         catch (Exception e)
         {

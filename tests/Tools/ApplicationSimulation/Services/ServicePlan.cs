@@ -28,6 +28,15 @@ internal enum ServiceScenario
     /// <summary>The last service is too slow, or rejects all requests.</summary>
     Overload,
 
+    /// <summary>A script: an overload rolls a transaction back while one of its calls begins.</summary>
+    AbandonedBegin,
+
+    /// <summary>A script: a service refuses a request before the caller learns of the overload behind that.</summary>
+    LateReason,
+
+    /// <summary>A script: two requests of a transaction meet in different branches at one service.</summary>
+    TwoBranches,
+
     /// <summary>Transactions lock rows of the applications in any order. All have to commit.</summary>
     LockCycles,
 
@@ -51,20 +60,28 @@ internal sealed class ServicePlan
     /// <summary>The scenarios of waits take turns in the seeds that are multiples of this.</summary>
     private const int WaitSeeds = 16;
 
+    /// <summary>The scripts of races take turns in the seeds 24, 56, 88 and so on.</summary>
+    private const int RaceSeeds = 32, FirstRaceSeed = 24;
+
     public ServicePlan(int seed, Random random)
     {
         ServiceScenario[] all = Enum.GetValues<ServiceScenario>();
         ServiceScenario[] waits = all[(int)ServiceScenario.LockCycles..];
+        ServiceScenario[] races = all[(int)ServiceScenario.AbandonedBegin..^waits.Length];
         Scenario = seed % WaitSeeds == 0 ? waits[seed / WaitSeeds % waits.Length]
-            : random.Pick([.. all.Except(waits), ServiceScenario.Mixed, ServiceScenario.Gateway]);
-        IsDiamond = random.Chance(0.5);
-        (HasReaders, AwaitsSlots) = (random.Chance(0.25) && !HasWaits, random.Chance(0.4));
+            : seed % RaceSeeds == FirstRaceSeed ? races[seed / RaceSeeds % races.Length]
+            : random.Pick([.. all.Except(waits).Except(races), ServiceScenario.Mixed, ServiceScenario.Gateway]);
+        IsDiamond = random.Chance(0.5) || IsRace;
+        (HasReaders, AwaitsSlots) = (random.Chance(0.25) && !HasWaits && !IsRace, random.Chance(0.4));
         Applications = IsDiamond
             ? [Draw("shop", "billing", "depot"), Draw("billing", "bank"), Draw("depot", "bank"), Draw("bank")]
             : [Draw("shop", "billing"), Draw("billing", "bank"), Draw("bank")];
-        Resilience = HasWaits ? Resilience.None : random.Pick(Enum.GetValues<Resilience>());
+        Resilience = HasWaits || IsRace ? Resilience.None : random.Pick(Enum.GetValues<Resilience>());
         (RemovesMarks, ReusesPorts, HandlesErrors) = (random.Chance(0.2), random.Chance(0.3), random.Chance(0.3));
         RemovesMarks &= !IsHarmless || Resilience != Resilience.Retries; // a timeout during the query rolls back
+
+        // Without marks, a refusal makes the caller rollback-only. Only one script needs that.
+        RemovesMarks = IsRace ? Scenario == ServiceScenario.LateReason : RemovesMarks;
         HttpFaults = IsHarmless ? [HttpFault.RepeatedRequest, HttpFault.RetriedRequest]
             : OneOrAll(Enum.GetValues<HttpFault>()[1..]);
         Overloading = Scenario == ServiceScenario.Overload ? random.Pick(Enum.GetValues<Overloading>()) : null;
@@ -86,7 +103,8 @@ internal sealed class ServicePlan
             List<DatabasePlan> databases = [.. Enumerable.Range(1, random.Chance(HasReaders ? 0.7 : 0.15) ? 2 : 1)
                 .Select(number => new DatabasePlan($"{name}_db{number}", random.Chance(0.6) || HasWaits))];
             string? outbox = random.Chance(0.25) && !HasWaits ? random.Pick(databases).Name : null;
-            return new ApplicationPlan(name, databases, outbox, random.Pick([1, 1, 1, 1, 2, 2, 2, 3]), calls);
+            int replicas = IsRace ? 1 : random.Pick([1, 1, 1, 1, 2, 2, 2, 3]);
+            return new ApplicationPlan(name, databases, outbox, replicas, calls);
         }
     }
 
@@ -98,6 +116,9 @@ internal sealed class ServicePlan
 
     /// <summary>True if the transactions are those of <see cref="WaitWorkload"/>, and there are no faults.</summary>
     public bool HasWaits => Scenario >= ServiceScenario.LockCycles;
+
+    /// <summary>True if the transactions are those of <see cref="RaceWorkload"/>, and there are no faults.</summary>
+    public bool IsRace => Scenario >= ServiceScenario.AbandonedBegin && !HasWaits;
 
     public bool IsDiamond { get; }
 
@@ -140,7 +161,7 @@ internal sealed class ServicePlan
         $"{Scenario}: {(IsDiamond ? "diamond" : "chain")}; resilience {Resilience}"
         + (Overloading is { } how ? $"; the service {how}" : "")
         + (RequestFaults > 0 && HttpFaults is [var fault] ? $"; only {fault}" : "")
-        + (!IsHarmless && Handlings is [var handling] ? $"; handlers {handling}" : "")
+        + (!IsHarmless && !IsRace && Handlings is [var handling] ? $"; handlers {handling}" : "")
         + (RemovesMarks ? "; marks removed" : "; marks kept") + (ReusesPorts ? "; reused ports" : "")
         + (HandlesErrors ? "; error middleware" : "") + (HasReaders ? "; with readers" : "")
         + (AwaitsSlots ? "; awaits free slots" : "") + $"; {string.Join("; ", Applications)}";

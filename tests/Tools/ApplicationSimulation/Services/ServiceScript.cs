@@ -28,7 +28,7 @@ internal sealed class ServiceScript(Deployment world, ServicePlan plan)
         ServiceScenario.Rolling => Task.WhenAll(plan.Applications.Select(ReplaceAsync)),
         ServiceScenario.BlueGreen => SwitchAsync(),
         ServiceScenario.Repeats => PauseAsync(2 * Second),
-        _ => PauseAsync(4 * Second),
+        _ => plan.IsRace ? AwaitCallersAsync() : PauseAsync(4 * Second),
     };
 
     /// <summary>After the faults, each caller has to commit a transaction through all its services again.</summary>
@@ -69,6 +69,14 @@ internal sealed class ServiceScript(Deployment world, ServicePlan plan)
         let taken = table.Committed.Count(row => row.Any(value => Values.Text(value) is "taken" or "unfinished"))
         where taken > world.ReplicasOf(application).Count
         select $"{application.Name} has {taken} slots in use, and fewer replicas").FirstOrDefault();
+
+    private async Task AwaitCallersAsync()
+    {
+        while (!world.Replicas.TrueForAll(one => one.IsIdle))
+        {
+            await PauseAsync(Second / 10);
+        }
+    }
 
     private async Task ScaleAsync()
     {

@@ -8,6 +8,8 @@ internal sealed class ServiceWorkload(Deployment world, Replica replica, CcrRunt
 {
     private readonly OverloadCheck? _overload = world.Plan.Services!.Overloading is null ? null : new(world, replica);
 
+    public RaceWorkload Races => new(world, replica, ccr, RequestAsync);
+
     private Random Random => world.Random;
 
     private ApplicationPlan Application => replica.Application;
@@ -17,9 +19,9 @@ internal sealed class ServiceWorkload(Deployment world, Replica replica, CcrRunt
     /// <summary>Begins transactions at random times, until the replica stops. A service begins fewer.</summary>
     public async Task RunCallersAsync()
     {
-        if (world.Plan.Services!.HasWaits)
+        if (world.Plan.Services!.HasWaits || world.Plan.Services.IsRace)
         {
-            await Waits.RunCallersAsync();
+            await (world.Plan.Services.IsRace ? Races.RunCallersAsync() : Waits.RunCallersAsync());
             return;
         }
 

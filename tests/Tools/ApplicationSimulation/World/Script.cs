@@ -55,7 +55,8 @@ internal sealed class Script(Deployment world)
         (Plan.HasReaders ? world.Servers : []).ForEach(server => Reader.WatchPauses(world, server));
         await (services?.StartAsync() ?? PauseAsync(Random.Seconds(Plan.Scenario == Scenario.Ordinary ? 0 : 1, 3)));
         world.HasFaults = true;
-        world.Scheduler.Preemption = Plan.Services is { IsHarmless: true } ? 0 : Random.Pick([0, 0.0005, 0.003]);
+        world.Scheduler.Preemption =
+            Plan.Services is { IsHarmless: true } or { IsRace: true } ? 0 : Random.Pick([0, 0.0005, 0.003]);
         if (Plan.HasLongOutage)
         {
             BeginOutage();
