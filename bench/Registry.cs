@@ -44,6 +44,7 @@ internal static class Registry
         CommitBenchmark.LastRelease,
         new ShortProgramBenchmark(),
         new SnapshotBenchmark(),
+        new BusyReadersBenchmark(),
         new EfCoreBenchmark(),
         new MixedBenchmark(),
         new OnePhaseBenchmark(),

@@ -25,7 +25,7 @@ public sealed class ProductionTests(Servers servers, ITestOutputHelper output) :
         """;
 
     private static readonly int Snapshots = Soak.IsOn ? 1_000 : 30, Backups = Soak.IsOn ? 20 : 2;
-    private static readonly TimeSpan Measured = TimeSpan.FromSeconds(Soak.IsOn ? 30 : 6);
+    private static readonly TimeSpan ReadingTime = TimeSpan.FromSeconds(Soak.IsOn ? 30 : 6);
 
     private readonly List<TcpProxy> _networks = [];
     private readonly Bank _bank = new();
@@ -63,10 +63,11 @@ public sealed class ProductionTests(Servers servers, ITestOutputHelper output) :
 
         CcrRuntime ccr = CcrOf(await StartReplicaAsync(ProductionOf(databases)));
         await _bank.TransferAsync(ccr);
-        using (Pgbench others = new(_cluster.Port, databases, Folder))
+        using (Pgbench others = new(_cluster.Port, databases.Select(one => one.Own), Folder))
         {
             await TimedAsync("Snapshots and backups", ReadAndBackUpAsync(ccr, databases));
-            await CompareReadersAsync(ccr);
+            await TransferBesideReadsAsync(ccr, Bank.ReadPlainlyAsync);
+            await TransferBesideReadsAsync(ccr, Bank.ReadSnapshotAsync);
             others.AssertRunning();
         }
 
@@ -101,27 +102,18 @@ public sealed class ProductionTests(Servers servers, ITestOutputHelper output) :
         Assert.Empty(transfers.Errors);
     }
 
-    /// <summary>It prints the ratio, whose target is 2 or less. A busy machine would make an assertion fail.</summary>
-    private async Task CompareReadersAsync(CcrRuntime ccr)
+    /// <summary>No read and no transfer may fail. The benchmark patroni-readers measures their times.</summary>
+    private async Task TransferBesideReadsAsync(CcrRuntime ccr, Func<CcrRuntime, Task> read)
     {
-        double plain = await MedianBesideAsync("RunAsync", Bank.ReadPlainlyAsync);
-        double snapshots = await MedianBesideAsync("ReadAsync", Bank.ReadSnapshotAsync);
-        Output.WriteLine($"The median transfer beside ReadAsync, against RunAsync: {snapshots / plain:0.00}");
-
-        async Task<double> MedianBesideAsync(string method, Func<CcrRuntime, Task> read)
+        SteadyLoad reads = new(150, 100, () => read(ccr)), transfers = new(20, 30, () => _bank.TransferAsync(ccr));
+        await using (reads)
+        await using (transfers)
         {
-            SteadyLoad reads = new(150, 100, () => read(ccr)), transfers = new(20, 30, () => _bank.TransferAsync(ccr));
-            await using (reads)
-            await using (transfers)
-            {
-                await Until.PassedAsync(Measured);
-            }
-
-            Assert.Empty(transfers.Errors.Concat(reads.Errors));
-            Output.WriteLine($"Beside {reads.Count / Measured.TotalSeconds:0} reads a second in {method}, the median "
-                + $"transfer takes {transfers.MedianMs:0} ms");
-            return transfers.MedianMs;
+            await Until.PassedAsync(ReadingTime);
         }
+
+        Assert.Empty(transfers.Errors.Concat(reads.Errors));
+        Assert.True(reads.Count > 0 && transfers.Count > 0, $"{reads.Count} reads, {transfers.Count} transfers");
     }
 
     /// <summary>The other replica dies between PREPARE and its decision, so only a proof allows the rollback.</summary>
@@ -142,7 +134,7 @@ public sealed class ProductionTests(Servers servers, ITestOutputHelper output) :
     private async Task SurviveAsync(CcrRuntime ccr, Db[] databases, Func<Task> happen)
     {
         SteadyLoad transfers = new(100, 8, () => _bank.TransferAsync(ccr));
-        using (Pgbench others = new(_cluster.Port, databases, Folder))
+        using (Pgbench others = new(_cluster.Port, databases.Select(one => one.Own), Folder))
         {
             await using (transfers)
             {

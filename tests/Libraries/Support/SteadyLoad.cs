@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 
-namespace Ccr.Runtime.Tests;
+namespace Ccr.TestSupport;
 
 /// <summary>Starts calls at a steady rate. It leaves a call out while too many others are running.</summary>
 internal sealed class SteadyLoad : IAsyncDisposable
