@@ -1,4 +1,3 @@
-using System.Data.Common;
 using Ccr.ApplicationSimulation.World;
 using Microsoft.AspNetCore.Http;
 
@@ -63,7 +62,9 @@ internal sealed class ServiceHandler(Deployment world, Replica replica, CcrRunti
         (request.RunsIn, request.RanIn, request.Executions) = (replica, replica, request.Executions + 1);
         try
         {
-            await RespondAsync(http, request, handling);
+            await (world is { HasFaults: true, Plan.Services.IsRace: true }
+                ? workload.Races.HandleAsync(http, request)
+                : RespondAsync(http, request, handling));
         }
         catch (Exception e)
         {
@@ -90,7 +91,6 @@ internal sealed class ServiceHandler(Deployment world, Replica replica, CcrRunti
 
     private void ReportFailure(ServiceCall request, Exception error)
     {
-        request.Attempt.HasDatabaseError |= error is DbException;
         world.Transcript.Event(replica.Name, "failed handler", $"{request} {error.GetType().Name}: {error.Message}");
         if (!Workload.IsExpected(error) && !replica.Process.IsDead)
         {
