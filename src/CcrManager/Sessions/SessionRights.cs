@@ -38,7 +38,8 @@ internal sealed class SessionRights(SocketAccess access, ILogger logger)
         RegisterDatabase { Removal: DatabaseRemoval.Gone } => Rights.Resolve, // it ends promises, and may record damage
         RegisterDatabase { Path.Length: > 0 } => Rights.Own, // code that would run as the manager's user
         RegisterDatabase or ScanDatabases { CopyEvidence: not null } => Rights.Serve,
-        Resolve or ForgetDamage or ResetNode or ResolveOrphan or DrainNode or RetirePeer => Rights.Resolve,
+        Resolve or ForgetDamage or ResetNode or ResolveOrphan or DrainNode or RetirePeer or RollBackOpen =>
+            Rights.Resolve,
         AskOrphans or ScanDatabases or RecoverNow => Rights.Look,
         _ => IsGrantedWithHello(message) || IsManagersOwn(message) ? Rights.None : null,
     };
@@ -49,16 +50,16 @@ internal sealed class SessionRights(SocketAccess access, ILogger logger)
         is TransOpen or TransOpenSub or TransClose or TransRollback or AskOutcome or Acknowledge
         or LeaseActions or Enlist or Prepared or WaitNotice or AskCompletion or AskVotes
         // Servers
-        or Register or Found or Begun or Ready or NoChange or BranchRefused or Done or NodeHealth
+        or Register or Found or Begun or Ready or NoChange or BranchRefused or Done or NodeHealth or OpenReport
         // the Location Server
         or Located
         // operators who look; the rest of a list was granted with its beginning
-        or AskStatus or AskActions or AskTrace or AskRest or AskHealth;
+        or AskStatus or AskActions or AskTrace or AskRest or AskHealth or AskOpen or AskRollbacks;
 
     /// <summary>What only a manager says: whoever else does breaks the protocol, with any right.</summary>
     private static bool IsManagersOwn(SessionMessage message) => message
         is Welcome or RequestRefused or TransOpenAck or TransOpenSubAck or DoneCommit or RolledBack or OutcomeIs
         or Registered or Begin or Prepare or Commit or CommitOnePhase or RollbackBranch or ForgetBranch or NotMine
         or Locate or Peers or Status or Actions or Trace or Accomplished or Leased or Orphans
-        or LogReached or Completions;
+        or LogReached or Completions or Rollbacks;
 }

@@ -73,6 +73,9 @@ internal sealed class ActionState(AtomicActionId id)
         }
     }
 
+    /// <summary>Why a Server has rejected the latest request. A rollback reports it to the manager.</summary>
+    public Refusal? FailedRequest { get; set; }
+
     /// <summary>Set if a request may have taken effect outside the transaction. It outranks other reasons.</summary>
     public Refusal? EffectOutside => _effectOutside;
 
@@ -117,6 +120,7 @@ internal sealed class ActionState(AtomicActionId id)
         {
             ThrowUnlessOpen();
             _requests++;
+            FailedRequest = null;
         }
     }
 

@@ -115,6 +115,9 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
                 session.Send(CheckHealth() with { Reference = ask.Reference });
                 session.Flush();
                 break;
+            case AskOpen ask:
+                _ = Task.Run(() => ReportLocks(session, ask));
+                break;
             case LogReached reached:
                 Volatile.Write(ref _reached, reached.Position);
                 break;
@@ -160,6 +163,13 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
         }
 
         return findings.ToReport();
+    }
+
+    private void ReportLocks(ManagerSession session, AskOpen ask)
+    {
+        OpenView view = LockSummary.Of(_options.Name, _options.Locks?.Invoke() ?? [], ask.Actions);
+        session.Send(new OpenReport(ask.Reference, view));
+        session.Flush();
     }
 
     private async Task RunAsync()
@@ -212,6 +222,7 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
             Follows = true,
             ReportsWaits = true,
             ReportsHealth = _options.Health is not null,
+            ReportsOpen = _options.Locks is not null,
         };
         ManagerSession session = await ManagerSession.ConnectAsync(
             _options.CurrentSocket?.Invoke() ?? _options.ManagerSocket, hello, this, _options.Time, cancellation)

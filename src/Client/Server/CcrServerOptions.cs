@@ -1,3 +1,4 @@
+using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Microsoft.Extensions.Logging;
 
@@ -46,6 +47,9 @@ public sealed record CcrServerOptions
 
     /// <summary>Adds the Server's problems and readings to its node's health report. It must not wait.</summary>
     internal Action<HealthFindings>? Health { get; init; }
+
+    /// <summary>Returns all locks that the Server's transactions hold. It is called when an operator asks.</summary>
+    internal Func<IReadOnlyList<HeldLock>>? Locks { get; init; }
 
     /// <summary>Called when the manager has a newer identity. Store it durably for <see cref="ManagerSeen"/>.</summary>
     public Action<ManagerIdentity>? OnManagerSeen { get; init; }

@@ -44,6 +44,9 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
     /// <inheritdoc cref="Welcome.ReportsWaits"/>
     public bool ManagerReportsWaits { get; private set; }
 
+    /// <inheritdoc cref="Welcome.ReportsOpen"/>
+    public bool ManagerReportsOpen { get; private set; }
+
     /// <summary>True once the session has ended.</summary>
     public bool IsLost => Volatile.Read(ref _lostReason) is not null || _connection.IsClosed;
 
@@ -165,7 +168,7 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
             return;
         }
 
-        if (message is IReferenceMessage { Reference: not 0 and long reference } and not AskHealth
+        if (message is IReferenceMessage { Reference: not 0 and long reference } and not (AskHealth or AskOpen)
             && _pending.TryRemove(reference, out TaskCompletionSource<SessionMessage>? pending))
         {
             _events.OnAnswer(this, message);
@@ -207,6 +210,7 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
                 ManagerReportsCompletion = welcome.ReportsCompletion;
                 ManagerReportsVisible = welcome.ReportsVisible;
                 ManagerReportsWaits = welcome.ReportsWaits;
+                ManagerReportsOpen = welcome.ReportsOpen;
                 _welcome.TrySetResult(welcome.Identity);
                 break;
             case Welcome welcome:

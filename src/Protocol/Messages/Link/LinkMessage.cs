@@ -46,6 +46,8 @@ public abstract record LinkMessage : IBerMessage
         16 => Reached.Read(ref inner),
         17 => CompletionNews.Read(ref inner),
         18 => WaitNews.Read(ref inner),
+        19 => OpenRequest.Read(ref inner),
+        20 => OpenReply.Read(ref inner),
         _ => ChoiceDecoder.Unknown<LinkMessage>(ref inner),
     };
 

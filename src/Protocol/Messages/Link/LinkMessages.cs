@@ -29,6 +29,9 @@ public sealed record LinkHello(
     /// <summary>It knows <see cref="WaitNews"/>. False up to release 0.4.0.</summary>
     public bool ReportsWaits { get; init; }
 
+    /// <summary>It knows the messages that release 0.6.0 has added.</summary>
+    public bool ReportsOpen { get; init; }
+
     private protected override int Alternative => 0;
 
     private protected override void WriteFields(BerWriter writer)
@@ -44,6 +47,7 @@ public sealed record LinkHello(
         writer.WriteFlag(C8, ReportsCompletion);
         writer.WriteFlag(C9, ReportsVisible);
         writer.WriteFlag(C10, ReportsWaits);
+        writer.WriteFlag(C11, ReportsOpen);
     }
 
     internal static LinkHello Read(ref BerReader reader) => new(
@@ -56,6 +60,7 @@ public sealed record LinkHello(
         ReportsCompletion = reader.ReadFlag(C8),
         ReportsVisible = reader.ReadFlag(C9),
         ReportsWaits = reader.ReadFlag(C10),
+        ReportsOpen = reader.ReadFlag(C11),
     };
 }
 
@@ -80,6 +85,9 @@ public sealed record LinkWelcome(
     /// <summary>It knows <see cref="WaitNews"/>. False up to release 0.4.0.</summary>
     public bool ReportsWaits { get; init; }
 
+    /// <summary>It knows the messages that release 0.6.0 has added.</summary>
+    public bool ReportsOpen { get; init; }
+
     private protected override int Alternative => 1;
 
     private protected override void WriteFields(BerWriter writer)
@@ -94,6 +102,7 @@ public sealed record LinkWelcome(
         writer.WriteFlag(C7, ReportsCompletion);
         writer.WriteFlag(C8, ReportsVisible);
         writer.WriteFlag(C9, ReportsWaits);
+        writer.WriteFlag(C10, ReportsOpen);
     }
 
     internal static LinkWelcome Read(ref BerReader reader) => new(
@@ -105,6 +114,7 @@ public sealed record LinkWelcome(
         ReportsCompletion = reader.ReadFlag(C7),
         ReportsVisible = reader.ReadFlag(C8),
         ReportsWaits = reader.ReadFlag(C9),
+        ReportsOpen = reader.ReadFlag(C10),
     };
 }
 

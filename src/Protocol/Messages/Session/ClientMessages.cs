@@ -137,15 +137,22 @@ public sealed record DoneCommit(long Reference, AtomicActionId Action, IReadOnly
 public sealed record TransRollback(long Reference, AtomicActionId Action)
     : SessionMessage, IActionMessage, IReferenceMessage
 {
+    /// <summary>The error that the Client had met before, or null. Only the list of rollbacks shows it.</summary>
+    public Refusal? Cause { get; init; }
+
     private protected override int Alternative => 9;
 
     private protected override void WriteFields(BerWriter writer)
     {
         writer.WriteInteger(C0, Reference);
         writer.WriteAction(C1, Action);
+        Cause?.Write(writer, C2);
     }
 
-    internal static TransRollback Read(ref BerReader reader) => new(reader.ReadNatural(C0), reader.ReadAction(C1));
+    internal static TransRollback Read(ref BerReader reader) => new(reader.ReadNatural(C0), reader.ReadAction(C1))
+    {
+        Cause = reader.NextIs(C2) ? Refusal.Read(ref reader, C2) : null,
+    };
 }
 
 /// <summary>The action is rolled back, asked for (the reference) or not (0).</summary>

@@ -21,6 +21,9 @@ public sealed record Hello(int Version, SessionRole Role, string Program, string
     /// <summary>It knows <see cref="WaitNotice"/>. False up to release 0.4.0.</summary>
     public bool ReportsWaits { get; init; }
 
+    /// <summary>A Server answers <see cref="AskOpen"/> with its locks.</summary>
+    public bool ReportsOpen { get; init; }
+
     private protected override int Alternative => 0;
 
     private protected override void WriteFields(BerWriter writer)
@@ -33,6 +36,7 @@ public sealed record Hello(int Version, SessionRole Role, string Program, string
         writer.WriteFlag(C5, Follows);
         writer.WriteFlag(C6, ReportsHealth);
         writer.WriteFlag(C7, ReportsWaits);
+        writer.WriteFlag(C8, ReportsOpen);
     }
 
     internal static Hello Read(ref BerReader reader) => new(
@@ -43,6 +47,7 @@ public sealed record Hello(int Version, SessionRole Role, string Program, string
         Follows = reader.ReadFlag(C5),
         ReportsHealth = reader.ReadFlag(C6),
         ReportsWaits = reader.ReadFlag(C7),
+        ReportsOpen = reader.ReadFlag(C8),
     };
 }
 
@@ -62,6 +67,9 @@ public sealed record Welcome(int Version, ManagerIdentity Identity) : SessionMes
     /// <summary>It knows <see cref="WaitNotice"/>. False up to release 0.4.0.</summary>
     public bool ReportsWaits { get; init; }
 
+    /// <summary>It knows the messages that release 0.6.0 has added.</summary>
+    public bool ReportsOpen { get; init; }
+
     private protected override int Alternative => 1;
 
     private protected override void WriteFields(BerWriter writer)
@@ -72,6 +80,7 @@ public sealed record Welcome(int Version, ManagerIdentity Identity) : SessionMes
         writer.WriteFlag(C3, ReportsCompletion);
         writer.WriteFlag(C4, ReportsVisible);
         writer.WriteFlag(C5, ReportsWaits);
+        writer.WriteFlag(C6, ReportsOpen);
     }
 
     internal static Welcome Read(ref BerReader reader) => new(
@@ -81,6 +90,7 @@ public sealed record Welcome(int Version, ManagerIdentity Identity) : SessionMes
         ReportsCompletion = reader.ReadFlag(C3),
         ReportsVisible = reader.ReadFlag(C4),
         ReportsWaits = reader.ReadFlag(C5),
+        ReportsOpen = reader.ReadFlag(C6),
     };
 }
 

@@ -93,6 +93,11 @@ public abstract record SessionMessage : IBerMessage
         59 => Completions.Read(ref inner),
         60 => AskVotes.Read(ref inner),
         61 => WaitNotice.Read(ref inner),
+        62 => AskOpen.Read(ref inner),
+        63 => OpenReport.Read(ref inner),
+        64 => AskRollbacks.Read(ref inner),
+        65 => Rollbacks.Read(ref inner),
+        66 => RollBackOpen.Read(ref inner),
         _ => ChoiceDecoder.Unknown<SessionMessage>(ref inner),
     };
 }
