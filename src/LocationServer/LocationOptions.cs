@@ -24,6 +24,9 @@ public sealed class LocationOptions
     /// <summary>The host name or address that other nodes connect to. The default is the listening address.</summary>
     public string? Host { get; set; }
 
+    /// <summary>The port that other nodes connect to, behind a port mapping. 0 means the listening port.</summary>
+    public int AnnouncedPort { get; set; }
+
     /// <summary>The initial addresses of other nodes' Location Servers.</summary>
     public Dictionary<string, string> Peers { get; } = new(StringComparer.Ordinal);
 
@@ -58,6 +61,11 @@ public sealed class LocationOptions
         if (Access.Complaint() is { } wrong)
         {
             return wrong;
+        }
+
+        if (AnnouncedPort is < 0 or > ushort.MaxValue)
+        {
+            return $"{AnnouncedPort} is not a valid AnnouncedPort: use 1 to 65535, or 0 for the listening port.";
         }
 
         if (CacheMs < 0 || RefusalCacheMs < 0 || SettleMs < 0 || LookUpMs < 1)

@@ -59,7 +59,13 @@ public sealed class LocationService : IAsyncDisposable
         SocketAccess access = SocketAccess.Of(options.Access);
         FrameListener peerListener = FrameListener.Start(
             "tcp:" + options.Listen, new PeerSink(node, table, log),
-            listening with { Credentials = credentials, Access = access, Host = options.Host });
+            listening with
+            {
+                Credentials = credentials,
+                Access = access,
+                Host = options.Host,
+                AnnouncedPort = options.AnnouncedPort,
+            });
         lookUps.Cluster = options.Cluster?.Invoke(() => table.Use((known, nowMs) => known.List(nowMs)), log);
         try
         {

@@ -47,13 +47,27 @@ internal static class ListenAddress
 
     /// <summary>
     /// Where another service of the node listens: at any port of the loopback, or so many ports above the manager's, so
-    /// that a firewall can let them pass.
+    /// that a firewall or a port mapping can let them pass.
     /// </summary>
-    public static string Beside(string manager, int above) =>
-        IPEndPoint.TryParse(ListenAddresses.Parse(manager).Primary, out IPEndPoint? listening)
-            && !IPAddress.IsLoopback(listening.Address) && listening.Port > 0
-            ? new IPEndPoint(listening.Address, listening.Port + above).ToString()
-            : "127.0.0.1:0";
+    public static (string Listen, int AnnouncedPort) Beside(string manager, int announcedPort, int above) =>
+        FixedPortOf(manager) is { } listening && (announcedPort > 0 || !IPAddress.IsLoopback(listening.Address))
+            ? (new IPEndPoint(listening.Address, listening.Port + above).ToString(),
+                announcedPort > 0 ? announcedPort + above : 0)
+            : ("127.0.0.1:0", 0);
+
+    /// <summary>A port mapping needs three known ports on each side.</summary>
+    public static void CheckMapping(string? listen, int announcedPort)
+    {
+        if (announcedPort > 0 && (listen is null || FixedPortOf(listen) is not { } listening
+            || Math.Max(listening.Port, announcedPort) > IPEndPoint.MaxPort - 2))
+        {
+            throw new ArgumentException(
+                "--announced-port needs --listen ADDRESS:PORT, and both ports must be from 1 to 65533.");
+        }
+    }
+
+    private static IPEndPoint? FixedPortOf(string listen) =>
+        IPEndPoint.TryParse(ListenAddresses.Parse(listen).Primary, out IPEndPoint? at) && at.Port > 0 ? at : null;
 
     /// <summary>
     /// Nobody listens there, and no other node that starts at this moment has chosen it: each holds a name for its port

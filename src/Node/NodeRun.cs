@@ -34,6 +34,7 @@ internal static class NodeRun
             Warn($"Not read: {unread}. Start with --config FILE to use variables and settings files.");
         }
 
+        ListenAddress.CheckMapping(options.Listen, options.AnnouncedPort);
         if (options.CheckConfig)
         {
             SettingsReport.Print(Build(options, layout, options.Listen ?? ListenAddress.Choose(layout, out _)), Parts);
@@ -80,7 +81,7 @@ internal static class NodeRun
             location.Access = options.Access;
             location.Host = options.Host;
             location.UseCluster(cluster);
-            location.Listen = ListenAddress.Beside(listen, above: 1);
+            (location.Listen, location.AnnouncedPort) = ListenAddress.Beside(listen, options.AnnouncedPort, above: 1);
         });
         builder.Services.AddCcrFiles(files =>
         {
@@ -88,7 +89,7 @@ internal static class NodeRun
             files.Data = layout.Root;
             files.Access = options.Access;
             files.Host = options.Host;
-            files.Listen = ListenAddress.Beside(listen, above: 2);
+            (files.Listen, files.AnnouncedPort) = ListenAddress.Beside(listen, options.AnnouncedPort, above: 2);
         });
         ManagerPart.Add(builder.Services, options.Http, manager =>
         {
@@ -96,6 +97,7 @@ internal static class NodeRun
             manager.Data = layout.Root;
             manager.Access = options.Access;
             manager.Listen = listen;
+            manager.AnnouncedPort = options.AnnouncedPort;
             manager.Host = options.Host;
             foreach (string peer in options.Peers)
             {

@@ -40,6 +40,7 @@ internal static class UpCommand
             Description = "the name or address under which other nodes reach this machine, if not the one of --listen",
             HelpName = "HOST",
         };
+        Option<ushort> port = AnnouncedPortOption();
         Option<string[]> peers = new("--peer")
         {
             Description = "an initial peer; nodes discover each other's peers; NAME=osi:HOST:PORT uses the OSI "
@@ -67,7 +68,7 @@ internal static class UpCommand
         };
         Command up = new("up", "Runs one node in the foreground until Ctrl-C or SIGTERM.")
         {
-            node, data, listen, host, peers, access, cluster, http, check, config,
+            node, data, listen, host, port, peers, access, cluster, http, check, config,
         };
         up.SetAction((parsed, _) => ServiceProgram.ReportAsync(Name, () => NodeRun.RunAsync(new NodeOptions(
             parsed.GetRequiredValue(node),
@@ -77,9 +78,16 @@ internal static class UpCommand
             parsed.GetValue(peers) ?? [],
             AccessOf(parsed.GetValue(access) ?? []),
             parsed.GetValue(http),
-            parsed.GetValue(check), parsed.GetValue(cluster) ?? []))));
+            parsed.GetValue(check), parsed.GetValue(cluster) ?? [], parsed.GetValue(port)))));
         return up;
     }
+
+    private static Option<ushort> AnnouncedPortOption() => new("--announced-port")
+    {
+        Description = "the port under which other nodes reach that of --listen, behind a port mapping; the next two "
+            + "ports must be mapped likewise",
+        HelpName = "PORT",
+    };
 
     private static Option<string[]> ClusterOption() => new("--cluster")
     {
@@ -104,4 +112,4 @@ internal static class UpCommand
 /// <summary>What <c>up</c> was asked for.</summary>
 internal sealed record NodeOptions(
     string Node, string Data, string? Listen, string? Host, IReadOnlyList<string> Peers, AccessOptions Access,
-    string? Http, bool CheckConfig, string[] Cluster);
+    string? Http, bool CheckConfig, string[] Cluster, int AnnouncedPort);

@@ -32,7 +32,7 @@ public sealed class FrameListener : IAsyncDisposable
         _socket = socket;
         _sink = sink;
         _options = options;
-        Address = address.IsUnix ? address.ToString() : ReachedAt((IPEndPoint)socket!.LocalEndPoint!, options.Host);
+        Address = address.IsUnix ? address.ToString() : ReachedAt((IPEndPoint)socket!.LocalEndPoint!, options);
         _words = new RareWords(options.Log, options.Time);
         if (socket is not null && !address.IsUnix)
         {
@@ -136,8 +136,9 @@ public sealed class FrameListener : IAsyncDisposable
 
     private bool IsFull => _connections.Count >= _options.ConnectionsMax;
 
-    private static string ReachedAt(IPEndPoint listening, string? host) =>
-        host is null ? $"tcp:{listening}" : FrameAddress.Tcp(host, listening.Port).ToString();
+    private static string ReachedAt(IPEndPoint listening, FrameListenerOptions options) => FrameAddress.Tcp(
+        options.Host ?? listening.Address.ToString(),
+        options.AnnouncedPort > 0 ? options.AnnouncedPort : listening.Port).ToString();
 
     private static Socket ListenOnTcp(FrameAddress place, FrameListenerOptions? options)
     {

@@ -44,6 +44,9 @@ public sealed record FrameListenerOptions
     /// </summary>
     public string? Host { get; init; }
 
+    /// <summary>The port under which others reach this listener; 0: the one that is listened on.</summary>
+    public int AnnouncedPort { get; init; }
+
     /// <summary>The limits of each connection.</summary>
     public FramedConnectionOptions Connection { get; init; } = new();
 

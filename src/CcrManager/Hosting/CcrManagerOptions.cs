@@ -28,6 +28,9 @@ public sealed class CcrManagerOptions
     /// <summary>The host name or address that other nodes connect to. The default is the listening address.</summary>
     public string? Host { get; set; }
 
+    /// <summary>The port that other nodes connect to, behind a port mapping. 0 means the listening port.</summary>
+    public int AnnouncedPort { get; set; }
+
     /// <summary>The permissions of other users.</summary>
     public AccessOptions Access { get; set; } = new();
 

@@ -64,6 +64,12 @@ public sealed class CcrManagerOptionsValidator : IValidateOptions<CcrManagerOpti
             yield return wrong;
         }
 
+        if (options.AnnouncedPort is < 0 or > ushort.MaxValue)
+        {
+            yield return
+                $"{options.AnnouncedPort} is not a valid AnnouncedPort: use 1 to 65535, or 0 for the listening port.";
+        }
+
         if (options.Lanes is < 0 or > LanesMax)
         {
             yield return $"{options.Lanes} is not a valid number of lanes: use 1 to {LanesMax}, or 0 for one per CPU.";

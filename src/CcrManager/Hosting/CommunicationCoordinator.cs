@@ -110,8 +110,8 @@ internal sealed class CommunicationCoordinator : IAsyncDisposable
         };
         ListenAddresses listen = ListenAddresses.Parse(_options.Listen);
         Links.Osi.Start(listen.Osi, peers);
-        _peerListener =
-            isAlone || listen.Tcp is null ? null : FrameListener.Start("tcp:" + listen.Tcp, _linkReceiver, peers);
+        _peerListener = isAlone || listen.Tcp is null ? null : FrameListener.Start(
+            "tcp:" + listen.Tcp, _linkReceiver, peers with { AnnouncedPort = _options.AnnouncedPort });
         Links.Address = _peerListener?.Address["tcp:".Length..] ?? Links.Osi.Address ?? "";
         if (Platform.IsPortable && _credentials is null && Links.Address.Length > 0)
         {

@@ -70,6 +70,7 @@ internal sealed record SlotPlan(
         made.Trace &= slot.HasSocket;
         network?.Configure(made, isAdopted);
         made.IsEmbedded = true;
+        made.AnnouncedPort = isAdopted ? 0 : made.AnnouncedPort; // the mapping leads to the process's own manager
         made.Listen = !isAdopted ? made.Listen
             : network?.Certificate is null ? "127.0.0.1:0"
             : made.Listen[..(made.Listen.LastIndexOf(':') + 1)] + "0";

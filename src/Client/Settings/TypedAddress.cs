@@ -21,7 +21,7 @@ internal static partial class TypedAddress
         if (host != typed.Trim() || host.Length == 0)
         {
             warn($"{setting} is '{typed}', but must be only a host name or an IP address: write "
-                + $"{(host.Length > 0 ? host : "one")}. The port is always the one that the node listens on.");
+                + $"{(host.Length > 0 ? host : "one")}. Listen and AnnouncedPort set the ports.");
         }
 
         return host.Trim('[', ']');

@@ -117,6 +117,7 @@ internal sealed class ClusterNode(ClusterOptions options, DatabasesOptions datab
         manager.Trace &= slot.HasSocket;
         (string? tcp, string? osi) = ListenAddresses.Parse(manager.Listen);
         string own = tcp ?? osi!, host = own[..own.LastIndexOf(':')];
+        manager.AnnouncedPort = 0; // the mapping leads to this node's own manager
         manager.Listen = options.PortRange().Select(port => $"{host}:{port}").FirstOrDefault(IsFree)
             ?? throw new IOException($"All ports of Cluster:TakeoverPorts ({options.TakeoverPorts}) are in use.");
         return start with { Options = manager };

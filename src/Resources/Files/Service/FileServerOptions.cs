@@ -39,6 +39,9 @@ public sealed class FileServerOptions
     /// <summary>The host name or address that other nodes connect to. The default is the listening address.</summary>
     public string? Host { get; set; }
 
+    /// <summary>The port that other nodes connect to, behind a port mapping. 0 means the listening port.</summary>
+    public int AnnouncedPort { get; set; }
+
     /// <summary>How long a request waits for a lock.</summary>
     public int WaitLimitMs { get; set; } = 2_000;
 
@@ -77,6 +80,11 @@ public sealed class FileServerOptions
         if (Encoding.UTF8.GetByteCount(ServerName) > Limits.ServerNameOctetsMax)
         {
             return $"The Server's name '{ServerName}' is longer than {Limits.ServerNameOctetsMax} bytes: shorten it.";
+        }
+
+        if (AnnouncedPort is < 0 or > ushort.MaxValue)
+        {
+            return $"{AnnouncedPort} is not a valid AnnouncedPort: use 1 to 65535, or 0 for the listening port.";
         }
 
         if (WaitLimitMs is < 1 or > 3_600_000 || WaitJitterPercent is < 0 or > 100 || DiskThreads is < 1 or > 256)

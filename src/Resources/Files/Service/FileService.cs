@@ -110,6 +110,7 @@ internal sealed class FileService : IAsyncDisposable
             ApplicationsToo = true,
             Access = access,
             Host = options.Host,
+            AnnouncedPort = options.AnnouncedPort,
         });
         FrameListener? local = null;
         DiskThreads? disk = null;
