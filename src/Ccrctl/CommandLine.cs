@@ -33,9 +33,11 @@ public static class CommandLine
 
         if (parse.Errors.Count > 0 && parse.Action is not HelpWithExamples)
         {
-            foreach (ParseError error in parse.Errors)
+            foreach (string error in Targets.StoreObjection(parse, args) is { } objection
+                ? [objection]
+                : parse.Errors.Select(one => MessageOf(one, args)))
             {
-                terminal.ErrorSentences($"ccrctl: {MessageOf(error, args)}");
+                terminal.ErrorSentences($"ccrctl: {error}");
             }
 
             terminal.Error.WriteLine($"See {InvokedAs} {PathOf(parse.CommandResult.Command)}--help.");
@@ -87,8 +89,8 @@ public static class CommandLine
         CommandContext context = new(terminal);
         Artemis.Witnesses.OfCluster = ClusterWitness.Open;
         RootCommand root = new(
-            "Inspects and administers Ccr. For an application, give the command --store with the connection string of "
-            + "the database that has its log, or set CCR_STORE. For a standalone node, give it --data.")
+            "Inspects and administers Ccr. For an application, set CCR_STORE to the connection string of the database "
+            + "that has its log. For a standalone node, give the command --data.")
         {
             context.Data,
             context.Json,

@@ -55,7 +55,7 @@ internal interface ISlotStore : IAsyncDisposable
 /// <param name="Place">Names the store in messages, such as "the database orders".</param>
 internal sealed record StoreInfo(string Name, string Place)
 {
-    public const string StatusCommand = "ccrctl status --store CONNECTION-STRING";
+    public const string StatusCommand = "ccrctl status --store env:CCR_STORE";
 
     /// <summary>After so long without a heartbeat, another process may take over.</summary>
     public TimeSpan DownAfter { get; init; } = TimeSpan.MaxValue;

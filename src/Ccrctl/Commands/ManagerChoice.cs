@@ -26,7 +26,7 @@ internal sealed class ManagerChoice : IAsyncDisposable
         $"Several slots have a part in it: {string.Join(", ", Slots.Select(one => one.Row.Node))}. Run the command "
         + "for each, with --slot.");
 
-    /// <summary>Released commands ignore the store's variable, so it counts only without a local manager.</summary>
+    /// <summary>Connects to the target that <see cref="Targets"/> chooses.</summary>
     public static async Task<ManagerChoice> OfAsync(
         CommandContext context, StoreOptions options, ParseResult parse, CancellationToken cancel)
     {
@@ -34,14 +34,14 @@ internal sealed class ManagerChoice : IAsyncDisposable
         StoreRequest? request = options.Of(parse);
         try
         {
-            if (request is null or { IsFromVariable: true, Slot: null })
+            if (request is null
+                || (request is { IsFromVariable: true, Slot: null }
+                    && Targets.RuleOf(parse) == TargetRule.ManagerFirst))
             {
                 choice._local = await context.ConnectAsync(parse, cancel);
                 if (request is not null)
                 {
-                    context.Terminal.Error.WriteLine(
-                        $"ccrctl: warning: this goes to the local manager {choice.Node}, and not to the store in "
-                        + "CCR_STORE, whose IDs may be the same. Choose with --store or --data.");
+                    context.Terminal.Error.WriteLine(Targets.Warning(parse, $"the local manager {choice.Node}"));
                 }
 
                 return choice;
@@ -100,6 +100,25 @@ internal sealed class ManagerChoice : IAsyncDisposable
             ];
         }
     }
+
+    /// <summary>The local manager's records of a transaction. Null for a store, or if this user may not look.</summary>
+    public async Task<IReadOnlyList<ActionStatus>?> LookAsync(AtomicActionId action, CancellationToken cancel)
+    {
+        try
+        {
+            return _local is null ? null : (await _local.ActionsAsync(action, false, 1000, cancel)).Items;
+        }
+        catch (CommandFailedException refused) when (refused.ExitCode == ExitCodes.Refused)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>False if no record shows that the transaction waits for a superior's decision here.</summary>
+    public async Task<bool> MayBeInDoubtAsync(AtomicActionId action, CancellationToken cancel) => _local is null
+        ? Slots.SelectMany(slot => slot.Unfinished).Any(one => one.Action.Equals(action) && one.Superior is not null)
+        : (await LookAsync(action, cancel))?.Any(one => one is { Superior: not null, Outcome: Outcome.InDoubt })
+            ?? true;
 
     /// <summary>Returns the manager's sentence.</summary>
     public Task<string> OrderAsync(Func<long, SessionMessage> order, CancellationToken cancel) =>

@@ -29,12 +29,16 @@ internal static class RecoverCommand
         confirmation.AddTo(command);
         command.SetAction(async (parse, cancellation) =>
         {
-            // The variable alone does not select the store: scripts that have it set mean the node.
-            if (store.AreIn(parse) || Array.Exists([discard, confirmation.Yes, confirmation.IKnow], parse.GetValue))
+            bool hasOwnOption = Array.Exists([discard, confirmation.Yes, confirmation.IKnow], parse.GetValue);
+            StoreRequest? request = parse.GetValue(id) is null ? store.Of(parse, null, hasOwnOption) : null;
+            if (request is null && (hasOwnOption || store.AreIn(parse)))
             {
-                StoreRequest request = (parse.GetValue(id) is null ? store.Of(parse) : null)
-                    ?? throw new CommandFailedException(
-                        ExitCodes.Usage, $"These options need {StoreOptions.Name}, and take no transaction ID.");
+                throw new CommandFailedException(
+                    ExitCodes.Usage, $"These options need {StoreOptions.Name}, and take no transaction ID.");
+            }
+
+            if (request is not null)
+            {
                 return await new StoreRecovery(request, parse.GetValue(discard)).RunAsync(
                     (risk, subject, verb) => confirmation.Require(parse, context.Terminal, risk, subject, verb),
                     cancellation);

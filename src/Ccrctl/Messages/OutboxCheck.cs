@@ -1,5 +1,6 @@
 using Ccr.Ccrctl.Store;
 using Ccr.Client;
+using Ccr.Protocol;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Databases;
@@ -39,11 +40,10 @@ internal static class OutboxCheck
         }
     }
 
-    /// <summary>Names the variable that has the connection string. Null where a shell cannot expand it.</summary>
-    private static string? OptionsFromVariable(string name, ReadOnlyDatabase database) =>
-        OperatingSystem.IsWindows() || !name.All(c => char.IsAsciiLetterOrDigit(c) || c == '_') ? null
-            : $" --store \"${StoreOrphans.VariableOf(name)}\""
-                + (database.Kind.Messages is MySqlMessages ? " --kind mysql" : "");
+    /// <summary>Names the variable that has the connection string. ccrctl reads it, and not the shell.</summary>
+    private static string OptionsFromVariable(string name, ReadOnlyDatabase database) =>
+        $" --store {ShellWord.Quoted(StoreOptions.VariablePrefix + StoreOrphans.VariableOf(name))}"
+        + (database.Kind.Messages is MySqlMessages ? " --kind mysql" : "");
 
     private static string WhyWaiting(StoredOutbox outbox) =>
         (outbox.Unconfirmed > 0 ? $"The commit of {outbox.Unconfirmed} is unconfirmed. " : "")

@@ -18,7 +18,11 @@ internal static class EmbeddedManagers
 
     /// <summary>The running managers of all of this user's applications.</summary>
     public static Task<(NodeLayout Node, string Name)[]> OfUserAsync(CancellationToken cancellation) =>
-        RunningAsync(Below(UsualRoot, "*").SelectMany(one => SlotsIn(one.FullName)).Concat(Replicas()), cancellation);
+        RunningAsync(OfUser(), cancellation);
+
+    /// <summary>The directories of this user's applications that have a manager's socket. None is contacted.</summary>
+    public static IEnumerable<NodeLayout> OfUser() => Below(UsualRoot, "*").SelectMany(one => SlotsIn(one.FullName))
+        .Concat(Replicas()).Where(node => File.Exists(node.ManagerSocket));
 
     /// <summary>The running managers of an application's directory; none if it is no such directory.</summary>
     /// <exception cref="CommandFailedException">It has slots, and none is running.</exception>

@@ -15,13 +15,20 @@ internal sealed class StoreOptions(CommandContext context, string? meaning = nul
 {
     public const string Name = "--store", Variable = "CCR_STORE";
 
+    /// <summary>Begins a value that names a variable. That keeps the password out of the process list.</summary>
+    public const string VariablePrefix = "env:";
+
+    /// <summary>The option in a printed command.</summary>
+    public const string FromVariable = $" {Name} {VariablePrefix}{Variable}";
+
     /// <summary>The value that means the etcd of the node at hand.</summary>
     private const string OfNode = "cluster";
 
     private readonly Option<string?> _store = new(Name)
     {
         Description = (meaning ?? "use the logs in this store: a database's connection string or URL, etcd's URL, "
-            + $"'{OfNode}' for the node's etcd") + $", or '-' for the standard input; else ${Variable}",
+            + $"'{OfNode}' for the node's etcd")
+            + $", '{VariablePrefix}NAME' for a variable's value, or '-' for the standard input; else ${Variable}",
         HelpName = "STRING",
     };
 
@@ -60,8 +67,14 @@ internal sealed class StoreOptions(CommandContext context, string? meaning = nul
     /// <summary>Null when the command is meant for a node. An option wins over a variable.</summary>
     /// <param name="parse">The command line.</param>
     /// <param name="directory">A directory that it names in another way than by --data.</param>
-    public StoreRequest? Of(ParseResult parse, string? directory = null)
+    /// <param name="hasOwnOption">True if it has another option that only applies to a store.</param>
+    public StoreRequest? Of(ParseResult parse, string? directory = null, bool hasOwnOption = false)
     {
+        if (Targets.RuleOf(parse) == TargetRule.StoreByOption && !hasOwnOption && !AreIn(parse))
+        {
+            return null;
+        }
+
         string? text = parse.GetValue(_store);
         bool namesNode = !string.IsNullOrEmpty(directory ?? parse.GetValue(context.Data));
         if (text is not null && namesNode && (text != OfNode || directory is not null))
@@ -69,7 +82,12 @@ internal sealed class StoreOptions(CommandContext context, string? meaning = nul
             throw new CommandFailedException(ExitCodes.Usage, $"Name either a directory or {Name}, not both.");
         }
 
-        text = text == "-" ? context.Terminal.Input.ReadToEnd().TrimStart('\uFEFF').Trim() : text;
+        string? variable = VariableIn(text);
+        text = text == "-" ? context.Terminal.Input.ReadToEnd().TrimStart('\uFEFF').Trim()
+            : variable is null ? text
+            : context.Terminal.Variable(variable) is [_, ..] value ? value
+            : throw new CommandFailedException(
+                ExitCodes.Usage, $"The variable {variable} is not set: export it with the store's connection string.");
         if (text is not null && string.IsNullOrWhiteSpace(text))
         {
             throw new CommandFailedException(ExitCodes.Usage, $"The connection string of {Name} is empty.");
@@ -88,6 +106,7 @@ internal sealed class StoreOptions(CommandContext context, string? meaning = nul
             Cluster = ClusterOf(text, parse),
             Slot = slot,
             IsFromVariable = parse.GetValue(_store) is null,
+            Variable = variable ?? Variable,
             WantsJson = context.WantsJson(parse),
         };
     }
@@ -108,12 +127,19 @@ internal sealed class StoreOptions(CommandContext context, string? meaning = nul
                 }
                 : null);
 
+    /// <summary>Null unless the value is "env:NAME". A mistyped connection string never counts as a name.</summary>
+    private static string? VariableIn(string? text) =>
+        text is not null && text.StartsWith(VariablePrefix, StringComparison.Ordinal)
+        && text[VariablePrefix.Length..] is [_, ..] name && !name.AsSpan().ContainsAny("=@:/")
+            ? name
+            : null;
+
     /// <summary>Null for a database. A URL gets its credentials from the variables that a node would read.</summary>
     private ClusterReader? ClusterOf(string text, ParseResult parse)
     {
         if (text == OfNode)
         {
-            NodeLayout node = context.Node(parse);
+            NodeLayout node = context.LocalNode(parse);
             return MemberFile.Read(node) is { } member ? new ClusterReader(member.Cluster, node)
                 : throw new CommandFailedException(ExitCodes.Usage, $"The node in {node.Root} is in no cluster.");
         }
@@ -162,10 +188,14 @@ internal sealed class StoreRequest(Terminal terminal, string connection, string?
 
     public bool IsFromVariable { get; init; }
 
+    /// <summary>The variable that a printed command reads the connection string from.</summary>
+    public string Variable { get; init; } = StoreOptions.Variable;
+
     public bool WantsJson { get; init; }
 
     /// <summary>The options that repeat this request in a printed command. They never contain the password.</summary>
-    public string AdviceOptions => (IsFromVariable ? "" : " --store CONNECTION-STRING")
+    public string AdviceOptions =>
+        (IsFromVariable ? "" : $" --store {ShellWord.Quoted(StoreOptions.VariablePrefix + Variable)}")
         + (Kind is null ? "" : $" --kind {ShellWord.Quoted(Kind)}");
 
     public Task<ReadOnlyDatabase> ConnectAsync(CancellationToken cancel) => Cluster is null

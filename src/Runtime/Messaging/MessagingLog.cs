@@ -29,7 +29,7 @@ internal static partial class MessagingLog
     /// <remarks>Run <c>ccrctl messages list</c>. Do not discard them unread.</remarks>
     [LoggerMessage(
         1604, LogLevel.Error,
-        "{Count} messages have become dead letters. See 'ccrctl messages list --store CONNECTION-STRING'. The first "
+        "{Count} messages have become dead letters. See 'ccrctl messages list --store env:CCR_STORE'. The first "
         + "is {MessageId}: {Reason}")]
     public static partial void DeadLetters(ILogger logger, int count, string messageId, string reason);
 
@@ -38,7 +38,7 @@ internal static partial class MessagingLog
     [LoggerMessage(
         1605, LogLevel.Warning,
         "The database {Database} is a clone, a restore or a new server, and holds the messages that it was copied "
-        + "with. See 'ccrctl messages list --store CONNECTION-STRING'.")]
+        + "with. See 'ccrctl messages list --store env:CCR_STORE'.")]
     public static partial void MessagesHeld(ILogger logger, string database);
 
     /// <summary>A new server has continued the old one, and sends its messages.</summary>

@@ -19,7 +19,7 @@ internal sealed class UnfinishedTransactions(MessageDatabase[] others, RunningPa
     private const int CallerWaitMs = 100;
 
     private const string Advice =
-        "If that is permanent, run 'ccrctl messages resend --unconfirmed --store CONNECTION-STRING'";
+        "If that is permanent, run 'ccrctl messages resend --unconfirmed --store env:CCR_STORE'";
 
     private readonly HashSet<string> _scanned = [.. others.Select(one => one.AddressHash)];
     private readonly BoundedCheck _scan = new("A database does not answer", parts.Time);

@@ -32,7 +32,7 @@ internal sealed partial class StoreReports(string database, string table, ILogge
     public bool IsMySql { get; init; }
 
     /// <summary>The options that name this store in a printed command.</summary>
-    public string StoreOptions => $" --store CONNECTION-STRING{(IsMySql ? " --kind mysql" : "")}";
+    public string StoreOptions => $" --store env:CCR_STORE{(IsMySql ? " --kind mysql" : "")}";
 
     /// <summary>
     /// True for a store other than the process's own. Both have slots of the same names, so each text names this store.

@@ -23,7 +23,7 @@ internal static class OutboxHealth
         HealthFindings findings, string name, MessageSql sql, OutboxCounts counts, string? why,
         string? storeOptions = null)
     {
-        string options = storeOptions ?? $" --store CONNECTION-STRING{(sql is MySqlMessages ? " --kind mysql" : "")}";
+        string options = storeOptions ?? $" --store env:CCR_STORE{(sql is MySqlMessages ? " --kind mysql" : "")}";
         string list = $"ccrctl messages list{options}";
         findings.Read(ReadingNames.OutboxBacklog, name, counts.Waiting);
         findings.Read(ReadingNames.OutboxBacklogAgeMs, name, counts.OldestAgeMs);

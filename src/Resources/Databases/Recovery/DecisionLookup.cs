@@ -110,7 +110,7 @@ internal sealed class DecisionLookup(Func<IEnumerable<KnownDatabase>> databases,
             : isRolledBack ? (false, "")
             : standalone is not null ? (null, "the deciding database is not one of this program's.")
             : (null, "the deciding database is not registered at this node: add it with 'ccrctl databases add NAME "
-                + "--connection CONNECTION-STRING', under the name that its application uses.");
+                + "--connection -', under the name that its application uses.");
     }
 
     /// <summary>

@@ -91,9 +91,9 @@ internal sealed class FrozenLogs
                     return _paused.Any(one => one.Name == name)
                         ? $"The slot {slot.Node} has another database under the name {name}. After the restore of "
                             + "a backup of Ccr, first run 'ccrctl after-restore BACKUP-DIR --production --store "
-                            + "CONNECTION-STRING'. If the original still runs, replace --production by --copy. In "
+                            + "env:CCR_STORE'. If the original still runs, replace --production by --copy. In "
                             + "another restore or a clone, delete the copied slots with 'ccrctl recover --store "
-                            + "CONNECTION-STRING --discard'."
+                            + "env:CCR_STORE --discard'."
                         : $"{slot.Node} also uses the database {name}, and can decide transactions there. Add that "
                             + "database to the reader.";
                 }

@@ -67,7 +67,7 @@ public sealed class RecoverStoreTests(Servers servers, ITestOutputHelper output)
     private static string[] AdviceOf(string health, Db store) =>
     [
         .. Regex.Match(health, "'ccrctl (recover [^']*)'").Groups[1].Value.Split(' ')
-            .Select(word => word == "CONNECTION-STRING" ? store.Text : word),
+            .Select(word => word == "env:CCR_STORE" ? store.Text : word),
     ];
 
     /// <summary>The second start of shop-r1 is killed with two prepared branches.</summary>
