@@ -146,7 +146,8 @@ public sealed class Terminal
                 all.Add(Array.ConvertAll(row.Current, Printable.Of));
             }
             while (row.MoveNext());
-            Console.Write(FittedTable.Of(columns, all, details, Console.Profile.Width));
+            string[] headings = Array.ConvertAll(columns, name => StateWords.Heading(name, this));
+            Console.Write(FittedTable.Of(headings, all, details, Console.Profile.Width));
         }
         else
         {

@@ -43,7 +43,9 @@ internal sealed class LaneStatus(Lane lane)
             k.Record.Action, k.Record.Branch, k.Record.Superior?.Node, WirePhrases.DamagedState,
             lane.NowMs - k.SinceMs,
             k.Record.Outcome, [], k.Record.Damages,
-            k.Record.Reported ? "Reported to the superior." : "Not reported yet."));
+            k.Record.Superior is null ? "Recorded here, where the transaction began."
+                : k.Record.Reported ? "Reported to the superior."
+                : "Not reported yet."));
 
     private IEnumerable<ActionStatus> Aside(AtomicActionId? one) => lane.Known.Held
         .Where(a => one is null || a.Equals(one))

@@ -17,44 +17,49 @@ public sealed class SequenceChart
     private const int Padding = 2;
     private const long PauseUs = 250_000;
 
+    /// <summary>Each line of a chart crosses all lifelines. With more of them, the trace is a list.</summary>
+    private const int LifelinesMax = 20;
+
     private readonly IReadOnlyList<TraceEvent> _events;
     private readonly Lifelines _lifelines;
     private readonly int[] _at;
 
-    private SequenceChart(IReadOnlyList<TraceEvent> events, int padding)
+    private SequenceChart(IReadOnlyList<TraceEvent> events, Lifelines lifelines, int padding)
     {
         _events = events;
-        _lifelines = Lifelines.Of(events);
+        _lifelines = lifelines;
         _at = Positions(padding);
     }
 
     /// <summary>The chart as lines of text; empty when there is no event.</summary>
-    public static string Render(IEnumerable<TraceEvent> events)
-    {
-        IReadOnlyList<TraceEvent> ordered = TraceOrder.Of(events);
-        return ordered.Count == 0 ? "" : new SequenceChart(ordered, Padding).Draw();
-    }
+    public static string Render(IEnumerable<TraceEvent> events) => Render(events, int.MaxValue);
 
     /// <summary>The same for a terminal. A chart that is too wide even without padding becomes a list.</summary>
     internal static string Render(IEnumerable<TraceEvent> events, int columns)
     {
         IReadOnlyList<TraceEvent> ordered = TraceOrder.Of(events);
-        return ordered.Count == 0 ? "" : new[] { Padding, 0 }
-            .Select(padding => new SequenceChart(ordered, padding).Draw())
+        if (ordered.Count == 0)
+        {
+            return "";
+        }
+
+        Lifelines lifelines = Lifelines.Of(ordered);
+        int[] paddings = lifelines.Count > LifelinesMax ? [] : [Padding, 0];
+        return paddings.Select(padding => new SequenceChart(ordered, lifelines, padding).Draw())
             .FirstOrDefault(chart => chart.Split('\n').All(line => line.Length <= columns))
-            ?? new SequenceChart(ordered, 0).List(columns);
+            ?? List(ordered, lifelines, columns);
     }
 
-    private string List(int columns)
+    private static string List(IReadOnlyList<TraceEvent> events, Lifelines lifelines, int columns)
     {
         StringBuilder list = new($"{TimeHeader.PadLeft(TimeColumns - 3)}  event\n");
         string indent = new(' ', TimeColumns - 1);
-        foreach (TraceEvent item in _events)
+        foreach (TraceEvent item in events)
         {
-            (int from, int to) = _lifelines.EndsOf(item);
-            string ends = from == to ? _lifelines[from] : $"{_lifelines[from]} ▶ {_lifelines[to]}";
+            (int from, int to) = lifelines.EndsOf(item);
+            string ends = from == to ? lifelines[from] : $"{lifelines[from]} ▶ {lifelines[to]}";
             string text = WordWrap.Of($"{indent}{ends}: {item.What}", columns).ReplaceLineEndings("\n");
-            list.Append(Milliseconds(item.TimeUs - _events[0].TimeUs).PadLeft(TimeColumns - 3))
+            list.Append(Milliseconds(item.TimeUs - events[0].TimeUs).PadLeft(TimeColumns - 3))
                 .Append(text.AsSpan(TimeColumns - 3)).Append('\n');
         }
 

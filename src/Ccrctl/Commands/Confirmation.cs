@@ -28,6 +28,19 @@ internal sealed class Confirmation
         Ask(terminal, parse.GetValue(IKnow), $"This cannot be undone. To confirm, type {word}: ", word);
     }
 
+    /// <summary>
+    /// Replaces <see cref="Require"/> for an order that does not apply, so that no false warning is shown. With both
+    /// flags it returns, and the manager gives its own reason.
+    /// </summary>
+    public void RefuseUnlessConfirmed(ParseResult parse, Terminal terminal, string why)
+    {
+        if (!parse.GetValue(Yes) || !parse.GetValue(IKnow))
+        {
+            throw new CommandFailedException(
+                terminal.IsInteractive ? ExitCodes.Refused : ExitCodes.Usage, $"Nothing was done: {why}");
+        }
+    }
+
     private static void Ask(Terminal terminal, bool answered, string question, string expected)
     {
         if (answered)

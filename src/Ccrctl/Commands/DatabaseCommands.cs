@@ -169,7 +169,7 @@ internal static class DatabaseCommands
                     states.Answers(s.Server) switch { true => "answers", false => DatabaseStates.NoAnswer, null => "" },
                 }),
                 $"This node has no databases: register one with '{CommandLine.InvokedAs}{context.DataOption(parse)} "
-                + "databases add NAME --connection CONNECTION-STRING'.");
+                + "databases add NAME --connection -', and the connection string on the standard input.");
             states.Remark(context.Terminal);
         }
 
@@ -203,9 +203,11 @@ internal static class DatabaseCommands
             orphans.Items.Select(o => (string[])
             [
                 o.Database, o.Name, o.Owner, o.Action?.ToString() ?? "", o.AgeMs < 0 ? "" : Words.Age(o.AgeMs),
-                .. OfNode(Number(o.Locks), Number(o.Blocked)), o.Verdict,
+                .. OfNode(Number(o.Locks), Number(o.Blocked)), StateWords.Verdict(o.Verdict, terminal),
             ]),
-            IsComplete(orphans) ? "No branch is prepared." : "Not all databases could be scanned.");
+            !IsComplete(orphans) ? "Not all databases could be scanned."
+                : "No branch is prepared in a database."
+                    + (isOfNode ? " The command 'list' covers files and other Servers." : ""));
         orphans.Notes.ToList().ForEach(isOfNode ? terminal.Output.WriteLine : terminal.Remark);
     }
 

@@ -41,13 +41,22 @@ internal static class HeuristicCommands
             AtomicActionId action = manager.ChooseFor(parse.GetRequiredValue(id));
             bool commits = parse.GetValue(commit);
             string word = commits ? "commit" : "rollback";
-            confirmation.Require(
-                parse, context.Terminal,
-                $"Node {manager.Node} has promised to follow the decision of the superior of {action}. You "
-                + $"are about to {(commits ? "commit" : "roll back")} its part now. If the superior decides "
-                + "differently, the nodes become inconsistent. That is recorded and reported as heuristic damage, and "
-                + "is not repaired automatically.",
-                action.ToString(), word);
+            if (await manager.MayBeInDoubtAsync(action, cancellation))
+            {
+                confirmation.Require(
+                    parse, context.Terminal,
+                    $"Node {manager.Node} has prepared {action}, and waits for the decision of its superior. You "
+                    + $"are about to {(commits ? "commit" : "roll back")} its part now. If the superior decides "
+                    + "differently, the nodes become inconsistent. That is recorded and reported as heuristic damage, "
+                    + "and is not repaired automatically.",
+                    action.ToString(), word);
+            }
+            else
+            {
+                confirmation.RefuseUnlessConfirmed(
+                    parse, context.Terminal, $"{action} does not wait for another node's decision at {manager.Node}.");
+            }
+
             string text = await manager.OrderAsync(
                 at => new Resolve(
                     at, action, BranchOf(parse.GetValue(branch)), commits ? Decision.Commit : Decision.Rollback,
@@ -121,12 +130,16 @@ internal static class HeuristicCommands
         {
             await using ManagerChoice manager = await ManagerChoice.OfAsync(context, store, parse, cancellation);
             AtomicActionId action = manager.ChooseFor(parse.GetRequiredValue(id));
-            confirmation.Require(
-                parse, context.Terminal,
-                $"The damage of {action} is recorded at node {manager.Node} until it has been repaired. You "
-                + "are about to confirm that it has been: the record is deleted, and is no longer reported to a "
-                + "superior.",
-                action.ToString(), "forget");
+            if (WarningOfForget(action, manager.Node, await manager.LookAsync(action, cancellation)) is { } warning)
+            {
+                confirmation.Require(parse, context.Terminal, warning, action.ToString(), "forget");
+            }
+            else
+            {
+                confirmation.RefuseUnlessConfirmed(
+                    parse, context.Terminal, $"{manager.Node} has recorded no damage of {action}.");
+            }
+
             string text =
                 await manager.OrderAsync(at => new ForgetDamage(at, action, Environment.UserName), cancellation);
             return Report(context, parse, text);
@@ -159,6 +172,20 @@ internal static class HeuristicCommands
             return Report(context, parse, await manager.ResetNodeAsync(node, cancellation));
         });
         return reset;
+    }
+
+    /// <summary>Null if the records show that there is nothing to forget.</summary>
+    private static string? WarningOfForget(AtomicActionId action, NodeName node, IReadOnlyList<ActionStatus>? records)
+    {
+        if (records?.Any(one => one.State == WirePhrases.HeldState) == true)
+        {
+            return $"{action} is quarantined at node {node}. You are about to end that: the manager's next start "
+                + "processes it again.";
+        }
+
+        return records?.Any(one => one.Damages.Count > 0) == false ? null
+            : $"Node {node} keeps a record of the damage of {action} until that has been repaired. You are about to "
+                + "confirm the repair: the record is deleted, and is no longer reported.";
     }
 
     private static BranchId? BranchOf(string? text) => text is null ? null

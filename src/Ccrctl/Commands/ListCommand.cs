@@ -76,7 +76,7 @@ internal static class ListCommand
                 Words.Of(a.Outcome), string.Join(", ", a.Branches.Select(b => b.To)),
                 a.Damages.Count == 0 ? a.Note : $"DAMAGE at {a.Damages[0].Node}. {a.Note}",
             }),
-            databases is null ? "No atomic action is open."
+            databases is null ? "No transaction is open."
                 : databases.Problems.Length == 0 ? "Nothing is held."
                 : "The manager holds nothing, but its databases need attention.");
         databases?.Remark(terminal);

@@ -70,7 +70,7 @@ internal static class PromisesCommand
             context.Terminal.Table(
                 ["action", "promised to"],
                 promises.All.Select(one => new[] { one.Action.ToString(), one.Promised.ToString() }),
-                "The file Server of this node has promised nothing.");
+                "The file Server of this node has no prepared transaction.");
         }
 
         return ExitCodes.Done;

@@ -63,7 +63,7 @@ internal static class ShowCommand
 
         foreach (StoredAction one in records)
         {
-            terminal.Line($"action   {one.Action}");
+            terminal.Line($"{StateWords.Heading("action", terminal),-8} {one.Action}");
             terminal.Line($"slot     {one.Slot}");
             (string Name, string? Text)[] facts =
             [
@@ -83,7 +83,7 @@ internal static class ShowCommand
 
     private static void Print(Terminal terminal, ActionStatus action)
     {
-        terminal.Line($"action   {action.Action}");
+        terminal.Line($"{StateWords.Heading("action", terminal),-8} {action.Action}");
         if (action.Superior is NodeName superior)
         {
             terminal.Line($"superior {superior}, branch {action.Branch}");

@@ -25,7 +25,8 @@ internal static class LogRecordText
             + string.Join("; ", damage.Damages.Select(Words.Of)) + (damage.Reported ? " (reported)" : ""),
         Forget forget => $"forget             {forget.Action}"
             + (forget.Branch is null ? "" : $" branch {forget.Branch}") + $", {Words.Of(forget.Outcome)}",
-        Checkpoint point => $"checkpoint         part {point.Part} of {point.Parts}, {point.Live.Count} live records",
+        Checkpoint point => $"checkpoint         part {point.Part} of {point.Parts}, {point.Live.Count} live records"
+            + string.Concat(point.Live.Select(live => $" | {Of(live)}")),
         OnePhaseServer server => $"one-phase-server   {server.Server}",
         OutcomeHorizon horizon => $"outcome-horizon    {horizon.Epoch}.{horizon.Counter}",
         OperatorNote note => $"operator-note      {note.Operator} at {Time(note.TimeUs)}: {note.Text}",

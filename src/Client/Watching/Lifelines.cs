@@ -13,6 +13,7 @@ internal sealed class Lifelines
     private const string AssociationLost = "association lost";
 
     private readonly List<string> _keys = [];
+    private Dictionary<string, int> _columns = [];
 
     private Lifelines()
     {
@@ -28,8 +29,8 @@ internal sealed class Lifelines
     /// <summary>The lifelines of an event; the same one twice for what happens at one of them.</summary>
     public (int From, int To) EndsOf(TraceEvent item)
     {
-        int from = _keys.IndexOf(item.From);
-        int to = _keys.IndexOf(item.To);
+        int from = _columns.GetValueOrDefault(item.From, -1);
+        int to = _columns.GetValueOrDefault(item.To, -1);
         bool isNote = from < 0 || to < 0 || item.What == AssociationLost;
         int at = from < 0 ? to : from;
         return isNote ? (at, at) : (from, to);
@@ -41,7 +42,14 @@ internal sealed class Lifelines
         string[] parties = [.. events.SelectMany(e => new[] { e.From, e.To }).Where(p => p.Length > 0).Distinct()];
         string[] servers = [.. parties.Where(p => p.StartsWith(Server, StringComparison.Ordinal))];
         string[] managers = [.. parties.Where(p => p.StartsWith(Manager, StringComparison.Ordinal))];
-        ILookup<string, string> serversOf = servers.ToLookup(s => Manager + HomeOf(s, events));
+        Dictionary<string, TraceEvent> firstOf = [];
+        foreach (TraceEvent item in events)
+        {
+            firstOf.TryAdd(item.From, item);
+            firstOf.TryAdd(item.To, item);
+        }
+
+        ILookup<string, string> serversOf = servers.ToLookup(s => Manager + HomeOf(s, firstOf[s]));
 
         Lifelines lines = new();
         lines._keys.AddRange(parties.Except(servers).Except(managers));
@@ -54,13 +62,13 @@ internal sealed class Lifelines
         }
 
         lines._keys.AddRange(servers.Except(lines._keys));
+        lines._columns = lines._keys.Index().ToDictionary(key => key.Item, key => key.Index);
         return lines;
     }
 
     /// <summary>A Server's node is the one whose manager spoke with it, and therefore recorded it.</summary>
-    private static string HomeOf(string server, IReadOnlyList<TraceEvent> events)
+    private static string HomeOf(string server, TraceEvent first)
     {
-        TraceEvent first = events.First(e => e.From == server || e.To == server);
         string other = first.From == server ? first.To : first.From;
         return other.StartsWith(Manager, StringComparison.Ordinal) ? other[Manager.Length..] : first.Node.Value;
     }

@@ -17,7 +17,7 @@ public sealed class HeuristicTests
     {
         await using FakeManager manager = new(Obey);
         Assert.Equal(ExitCodes.Usage, await _shell.RunAsync(["--data", manager.Folder, .. line.Split(' ')]));
-        Assert.Empty(manager.Asked);
+        Assert.Empty(OrdersOf(manager));
         Assert.Contains("both --yes and --i-know", _shell.Error.ToString(), StringComparison.Ordinal);
     }
 
@@ -29,7 +29,7 @@ public sealed class HeuristicTests
             "--data", manager.Folder, "resolve", "tokyo:3.42", "--rollback", "--branch", "osaka:i1", "--yes",
             "--i-know");
         Assert.Equal(ExitCodes.Done, code);
-        Resolve order = Assert.IsType<Resolve>(Assert.Single(manager.Asked));
+        Resolve order = Assert.IsType<Resolve>(Assert.Single(OrdersOf(manager)));
         Assert.Equal(("tokyo:3.42", "osaka:i1", Decision.Rollback),
             (order.Action.ToString(), order.Branch?.ToString(), order.Decision));
         Assert.Equal(Environment.UserName, order.Operator);
@@ -46,7 +46,7 @@ public sealed class HeuristicTests
         await using FakeManager manager = new(Obey);
         int code = await _shell.AnswerAsync(answers, "--data", manager.Folder, "resolve", "3.42", "--commit");
         Assert.Equal(exitCode, code);
-        Assert.Equal(orders, manager.Asked.Count);
+        Assert.Equal(orders, OrdersOf(manager).Length);
         Assert.Contains("is not repaired automatically", _shell.Error.ToString(), StringComparison.Ordinal);
     }
 
@@ -69,6 +69,34 @@ public sealed class HeuristicTests
         Assert.IsType<ResetNode>(Assert.Single(manager.Asked));
     }
 
-    private static SessionMessage? Obey(SessionMessage message) =>
-        new Accomplished(((IReferenceMessage)message).Reference, "it is done");
+    [Theory]
+    [InlineData("resolve 3.42 --rollback", "does not wait for another node's decision")]
+    [InlineData("forget 3.42", "has recorded no damage")]
+    public async Task An_order_that_does_not_apply_gets_no_warning_and_no_question(string line, string why)
+    {
+        await using FakeManager manager = new(message => message is AskActions ask
+            ? new Actions(ask.Reference, 1, [new(ask.Action!, null, null, "Active", 5, Outcome.Active, [], [], "")])
+            : Obey(message));
+
+        Assert.Equal(ExitCodes.Refused, await _shell.AnswerAsync("", ["--data", manager.Folder, .. line.Split(' ')]));
+
+        Assert.Empty(OrdersOf(manager));
+        Assert.StartsWith("ccrctl: Nothing was done", _shell.Error.ToString(), StringComparison.Ordinal);
+        Assert.Contains(why, _shell.Error.ToString(), StringComparison.Ordinal);
+    }
+
+    private static SessionMessage[] OrdersOf(FakeManager manager) =>
+        [.. manager.Asked.Where(message => message is not AskActions)];
+
+    /// <summary>Every transaction is in doubt, and has damage.</summary>
+    private static SessionMessage? Obey(SessionMessage message)
+    {
+        NodeName osaka = NodeName.Parse("osaka");
+        BranchId branch = new(AeTitle.Of(osaka), Suffix.OfInteger(1));
+        Damage damage = new(osaka, branch, DamageKind.Hazard, DamageTaken.Unknown, "");
+        return message is AskActions { Action: { } action } ask
+            ? new Actions(
+                ask.Reference, 1, [new(action, branch, osaka, "Ready/DU", 5, Outcome.InDoubt, [], [damage], "")])
+            : new Accomplished(((IReferenceMessage)message).Reference, "it is done");
+    }
 }

@@ -102,7 +102,8 @@ public sealed partial class NarrowTerminalTests : IDisposable
         Terminal pipe = new(_screen, _screen, TextReader.Null, interactive: false);
 
         Assert.All(codes, code => Assert.Matches("^[a-z ,-]+$", StateWords.Of(code, Screen())));
-        Assert.Equal("Ready (prepared, disconnected)", StateWords.Of("Ready/DU", Screen()));
+        Assert.Equal("prepared, disconnected", StateWords.Of("Ready/DU", Screen()));
+        Assert.Equal("rolling back (ended)", StateWords.Of("RollingBack/I", Screen()));
         Assert.Equal("Ready/DU", StateWords.Of("Ready/DU", pipe));
     }
 

@@ -41,6 +41,19 @@ public sealed class SequenceChartTests
     }
 
     [Fact]
+    public void A_trace_of_a_thousand_Servers_has_one_short_line_for_each_event()
+    {
+        TraceEvent[] events = [.. Enumerable.Range(0, 1000).Select(
+            i => new TraceEvent(Action, i, Action.Owner.Node, "manager tokyo", $"server s{i}", "Begin"))];
+
+        string[] lines = SequenceChart.Render(events).TrimEnd().Split('\n');
+
+        Assert.Equal(1001, lines.Length);
+        Assert.All(lines, line => Assert.InRange(line.Length, 1, 80));
+        Assert.EndsWith("manager tokyo ▶ s999: Begin", lines[^1], StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void No_event_gives_no_chart() => Assert.Equal("", SequenceChart.Render([]));
 
     [Fact]
