@@ -14,6 +14,9 @@ public abstract class Carrier : IDisposable
     /// <summary>The user id of the process at the other end, where the system tells it.</summary>
     internal abstract int? PeerUserId { get; }
 
+    /// <inheritdoc cref="FramedConnection.PeerProcessId"/>
+    internal virtual int? PeerProcessId => null;
+
     /// <summary>The groups of that process, where the system tells them.</summary>
     internal virtual IReadOnlyList<int> PeerGroupIds() => [];
 

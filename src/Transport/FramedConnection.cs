@@ -42,6 +42,9 @@ public sealed class FramedConnection : IAsyncDisposable
     /// <remarks>On Windows 0 is an administrator, and other numbers hold within this process alone.</remarks>
     public int? PeerUserId => _carrier.PeerUserId;
 
+    /// <summary>The process at the other end of a Unix socket on Linux; null if it is unknown.</summary>
+    public int? PeerProcessId => _carrier.PeerProcessId;
+
     /// <summary>
     /// The groups that the process at the other end of a Unix socket was in when it connected; none for TCP. The kernel
     /// is asked each time.

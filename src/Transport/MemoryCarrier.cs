@@ -18,6 +18,9 @@ internal sealed class MemoryCarrier : Carrier
     internal override int? PeerUserId => SocketPeer.OwnUserId;
 
     /// <inheritdoc/>
+    internal override int? PeerProcessId => Environment.ProcessId;
+
+    /// <inheritdoc/>
     internal override string Description => $"memory (pid {Environment.ProcessId})";
 
     /// <summary>Both ends of a new connection.</summary>

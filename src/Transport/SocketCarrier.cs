@@ -20,11 +20,15 @@ internal sealed class SocketCarrier : Carrier
         _called = called;
         socket.Blocking = false; // so that a flush never waits; asynchronous receives and sends are not touched by it
         PeerUserId = userAtPort?.UserId ?? SocketPeer.UserIdOf(socket);
+        PeerProcessId = SocketPeer.ProcessIdOf(socket);
         Description = SocketPeer.Describe(socket, PeerUserId);
     }
 
     /// <inheritdoc/>
     internal override int? PeerUserId { get; }
+
+    /// <inheritdoc/>
+    internal override int? PeerProcessId { get; }
 
     /// <inheritdoc/>
     internal override IReadOnlyList<int> PeerGroupIds() => _userAtPort?.GroupIds() ?? SocketPeer.GroupIdsOf(_socket);

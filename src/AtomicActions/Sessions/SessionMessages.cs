@@ -55,6 +55,9 @@ internal sealed class SessionMessages(Lane lane)
             case Resolve order:
                 Resolve(session, order);
                 break;
+            case RollBackOpen order:
+                OperatorRollback.Take(lane, session, order);
+                break;
             case ForgetDamage order:
                 lane.Damages.Forget(session, order);
                 break;

@@ -60,14 +60,16 @@ internal sealed class CommunicationCoordinator : IAsyncDisposable
         _traces = new TraceHandler(Self.Node, state.Trace, _dialer.Send, options.TraceTimeoutMs, time);
         LinkHandshake handshake = new(Links, own, first, _dialer.IsAlive, lanes.Count, time, logger);
         Completions = new CompletionWatch(lanes, new CompletionRoutes(Links, _dialer, home), time);
-        _linkReceiver = new(Links, handshake, lanes, _traces, Completions, new(Links, Sessions), time, logger);
+        (Locks, Rollbacks) = (new ServerLocks(registry, time), new RecentRollbacks(time));
+        OpenViews views = new(lanes, Sessions, Links, Locks, time);
+        _linkReceiver = new(Links, handshake, lanes, _traces, views, Completions, new(Links, Sessions), time, logger);
         _dialer.Sink = _linkReceiver;
         Links.Osi = new OsiNetwork(Links, handshake, _linkReceiver, lanes, options, _credentials, time, logger);
         _linkWatch = new LinkWatch(Links, options, time);
         Router = new LaneRouter(Sessions, Links, _dialer, location);
 
         StatusReporter status = new(Links, Sessions, registry, counters, time);
-        OperatorHandler operators = new(lanes, Links, _traces, status, state.Held, logger);
+        OperatorHandler operators = new(lanes, Links, _traces, views, Rollbacks, status, state.Held, logger);
         Handlers = new(new ActionNumbers(Self), registry, location, Links, operators, Completions, _linkReceiver.Waits);
         _access = SocketAccess.Of(options.Access);
         SessionReceiver = new SessionReceiver(
@@ -91,6 +93,12 @@ internal sealed class CommunicationCoordinator : IAsyncDisposable
 
     /// <summary>Notifies those who wait for the end of a transaction.</summary>
     public CompletionWatch Completions { get; }
+
+    /// <summary>Asks this node's Servers for their locks.</summary>
+    public ServerLocks Locks { get; }
+
+    /// <summary>This node's recent rollbacks.</summary>
+    public RecentRollbacks Rollbacks { get; }
 
     private ManagerIdentity Self => _state.Log.Self;
 

@@ -258,6 +258,7 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
     {
         ILaneCore core = parts.MakeCore(options, lane, lanes, _time);
         core.OnEnded(action => _communication.Completions.Ended(action));
+        core.OnRolledBack((action, why) => _communication.Rollbacks.Add(action, why));
         return _isDeferred ? new DeferredCore(core, _maySpeak.Task) : core;
     }
 

@@ -8,6 +8,8 @@ namespace Ccr.CcrManager.Lanes;
 /// <summary>The real core of a lane: it is told the time before each step, for it knows no clock.</summary>
 internal sealed class CoreLane(Lane lane, TimeProvider time) : ILaneCore
 {
+    private RollbackReasons? _rollbacks;
+
     public static CoreLane Make(CcrManagerOptions options, int index, int lanes, TimeProvider time) => new(
         new Lane(index, lanes, OptionsOf(options))
         {
@@ -28,6 +30,11 @@ internal sealed class CoreLane(Lane lane, TimeProvider time) : ILaneCore
         lane.DurableTo = input is LogForced forced ? forced.Position : lane.DurableTo;
         TellTime();
         lane.UtcUs = (time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
+        if (input is SessionReceived { Message: TransRollback request })
+        {
+            _rollbacks?.Asked(request);
+        }
+
         lane.Step(input, batch);
     }
 
@@ -63,6 +70,13 @@ internal sealed class CoreLane(Lane lane, TimeProvider time) : ILaneCore
     {
         lane.OnEnded += one => ended(one.Action);
         lane.OnVisible += ended;
+    }
+
+    /// <inheritdoc/>
+    public void OnRolledBack(Action<AtomicActionId, Refusal> rolledBack)
+    {
+        _rollbacks = new RollbackReasons(lane, rolledBack);
+        lane.OnEnded += _rollbacks.Ended;
     }
 
     /// <inheritdoc/>

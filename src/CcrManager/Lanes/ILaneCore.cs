@@ -34,6 +34,11 @@ internal interface ILaneCore
     {
     }
 
+    /// <summary>Sets what is called, during a step, with the reason of each rollback that ends here.</summary>
+    void OnRolledBack(Action<AtomicActionId, Refusal> rolledBack)
+    {
+    }
+
     /// <summary>How many actions and branches are live.</summary>
     int Live { get; }
 

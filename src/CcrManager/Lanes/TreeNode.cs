@@ -13,6 +13,9 @@ internal sealed record TreeNode(
     SessionId? Client, (NodeName Node, BranchId Branch)? Superior, List<(SessionId Session, BranchId Branch)> Servers,
     List<(NodeName Node, BranchId Branch)> Subordinates)
 {
+    /// <summary>The names of all its Servers and databases at this manager.</summary>
+    public IReadOnlyList<string> ServerNames { get; private init; } = [];
+
     /// <summary>Reads a transaction's nodes from a lane. Call it on the lane's thread.</summary>
     public static TreeNode[] AllOf(Lane lane, AtomicActionId action) => [.. lane.Actions.Of(action).Select(Of)];
 
@@ -26,6 +29,9 @@ internal sealed record TreeNode(
         return new TreeNode(
             client, action.Up is { } up ? (up.Node, up.Id) : null,
             [.. ofServers.Select(one => (one.At!.Session, one.Id))],
-            [.. action.Branches.Remotes.Where(one => !one.Settled).Select(one => (one.Node, one.Id))]);
+            [.. action.Branches.Remotes.Where(one => !one.Settled).Select(one => (one.Node, one.Id))])
+        {
+            ServerNames = [.. action.Branches.Locals.Select(one => one.Server)],
+        };
     }
 }

@@ -1,5 +1,6 @@
 using Ccr.AtomicActions.Contract;
 using Ccr.CcrManager.Lanes;
+using Ccr.CcrManager.Operator;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -64,6 +65,12 @@ internal sealed class Link(LinkId id, bool openedHere, NodeName expected, long o
 
     /// <inheritdoc cref="LinkHello.ReportsWaits"/>
     public bool ReportsWaits { get; set; }
+
+    /// <inheritdoc cref="LinkHello.ReportsOpen"/>
+    public bool ReportsOpen { get; set; }
+
+    /// <summary>This node's questions to the peer about open transactions.</summary>
+    public ViewQuestions Views { get; } = new();
 
     /// <summary>
     /// What the peer has said of itself, while it is asked whether its log goes on from what was seen.

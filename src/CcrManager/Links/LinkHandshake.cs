@@ -30,6 +30,7 @@ internal sealed class LinkHandshake(
             Release = StatusReporter.Release,
             ReportsCompletion = true,
             ReportsWaits = true,
+            ReportsOpen = true,
             ReportsVisible = link.Connection is TcpLinkConnection,
             Introducer = link.Introducer,
         });
@@ -44,11 +45,13 @@ internal sealed class LinkHandshake(
             case LinkHello hello when !link.OpenedHere:
                 (link.PeerRelease, link.ReportsCompletion) = (hello.Release, hello.ReportsCompletion);
                 (link.ReportsVisible, link.ReportsWaits) = (hello.ReportsVisible, hello.ReportsWaits);
+                link.ReportsOpen = hello.ReportsOpen;
                 TakeHello(link, LinkHelloFacts.Of(hello));
                 break;
             case LinkWelcome welcome when link.OpenedHere:
                 (link.PeerRelease, link.ReportsCompletion) = (welcome.Release, welcome.ReportsCompletion);
                 (link.ReportsVisible, link.ReportsWaits) = (welcome.ReportsVisible, welcome.ReportsWaits);
+                link.ReportsOpen = welcome.ReportsOpen;
                 TakeWelcome(link, LinkHelloFacts.Of(welcome));
                 break;
             case Reached when link.Asked is { } peer:
@@ -159,6 +162,7 @@ internal sealed class LinkHandshake(
             Release = StatusReporter.Release,
             ReportsCompletion = true,
             ReportsWaits = true,
+            ReportsOpen = true,
             ReportsVisible = link.Connection is TcpLinkConnection,
         });
     }

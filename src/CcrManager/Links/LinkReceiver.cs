@@ -14,8 +14,8 @@ namespace Ccr.CcrManager.Links;
 /// association ends that association; one that names none ends the link. Nobody else loses anything.
 /// </summary>
 internal sealed class LinkReceiver(
-    LinkTable table, LinkHandshake greeting, LaneSet lanes, TraceHandler traces, CompletionWatch completions,
-    WaitRelay waits, TimeProvider time, ILogger logger) : IFrameSink
+    LinkTable table, LinkHandshake greeting, LaneSet lanes, TraceHandler traces, OpenViews views,
+    CompletionWatch completions, WaitRelay waits, TimeProvider time, ILogger logger) : IFrameSink
 {
     public WaitRelay Waits => waits;
 
@@ -132,6 +132,12 @@ internal sealed class LinkReceiver(
                 break;
             case TraceReply reply:
                 traces.Take(link.Peer!.Node, reply);
+                break;
+            case OpenRequest request:
+                _ = views.AnswerAsync(link.Connection!, request);
+                break;
+            case OpenReply reply:
+                link.Views.Take(reply.Reference, reply.View);
                 break;
             case CompletionNews news:
                 completions.Take(link, news);

@@ -9,7 +9,8 @@ namespace Ccr.CcrManager.Operator;
 
 /// <summary>Answers operators' requests, resets nodes, and releases quarantined transactions (SEM-16).</summary>
 internal sealed class OperatorHandler(
-    LaneSet lanes, LinkTable links, TraceHandler traces, StatusReporter status, HeldActions held, ILogger logger)
+    LaneSet lanes, LinkTable links, TraceHandler traces, OpenViews views, RecentRollbacks rollbacks,
+    StatusReporter status, HeldActions held, ILogger logger)
 {
     /// <summary>Handles an operator's message. Returns false for any other message.</summary>
     public bool Take(Session session, SessionMessage message)
@@ -21,6 +22,12 @@ internal sealed class OperatorHandler(
                 return true;
             case AskActions ask:
                 AskActions(session, ask);
+                return true;
+            case AskOpen ask:
+                _ = views.AnswerAsync(session, ask);
+                return true;
+            case AskRollbacks ask:
+                session.Send(new Rollbacks(ask.Reference, rollbacks.Read()));
                 return true;
             case AskTrace ask:
                 traces.Ask(session, ask);

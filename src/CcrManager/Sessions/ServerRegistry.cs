@@ -89,6 +89,16 @@ internal sealed class ServerRegistry(TimeProvider time)
         }
     }
 
+    /// <summary>The Servers that are connected.</summary>
+    public List<(string Name, string Kind, Session Session)> Connected()
+    {
+        lock (_lock)
+        {
+            return [.. _servers.Where(one => one.Value.Session is { IsDown: false })
+                .Select(one => (one.Key, one.Value.Kind, one.Value.Session!))];
+        }
+    }
+
     /// <summary>A session has ended; its Servers stay known, without one.</summary>
     public void SessionEnded(Session session)
     {

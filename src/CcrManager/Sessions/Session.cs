@@ -1,6 +1,7 @@
 using Ccr.AtomicActions.Contract;
 using Ccr.CcrManager.Health;
 using Ccr.CcrManager.Lanes;
+using Ccr.CcrManager.Operator;
 using Ccr.Protocol;
 using Ccr.Protocol.Messages;
 using Ccr.Transport;
@@ -52,6 +53,12 @@ internal sealed class Session(SessionId id, FramedConnection connection, long op
 
     /// <inheritdoc cref="Hello.ReportsWaits"/>
     public bool ReportsWaits { get; set; }
+
+    /// <summary>Null unless it is a Server that has offered to report its locks.</summary>
+    public ViewQuestions? Locks { get; set; }
+
+    /// <summary>The user of its process, as the system reports it. Null if the system does not.</summary>
+    public string? User => field ??= Connection.PeerUserId is { } user ? Accounts.NameOfUser(user) : null;
 
     /// <summary>True when one more lease is allowed, after those that the request gives back.</summary>
     public bool TryLease(LeaseActions request)

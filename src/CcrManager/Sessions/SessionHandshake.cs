@@ -165,8 +165,10 @@ internal sealed class SessionHandshake(
             ReportsCompletion = true,
             ReportsVisible = true,
             ReportsWaits = true,
+            ReportsOpen = true,
         });
         session.ReportsWaits = hello.ReportsWaits;
+        session.Locks = hello is { Role: SessionRole.Server, ReportsOpen: true } ? new() : null;
         session.Health = hello.ReportsHealth ? new SessionHealth(session, time) : null; // not before the welcome
         ManagerLog.SessionBegun(logger, session.ToString());
         if (hello.Role == SessionRole.Location)

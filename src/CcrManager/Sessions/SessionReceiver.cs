@@ -175,6 +175,9 @@ internal sealed class SessionReceiver(
             case Register register:
                 Register(session, register);
                 return true;
+            case OpenReport report when session.Locks is { } questions:
+                questions.Take(report.Reference, report.View);
+                return true;
             case Found found when handlers.Registry.Speaks(session, found.Server):
                 SplitFound(session, found, octets);
                 return true;
@@ -215,6 +218,9 @@ internal sealed class SessionReceiver(
                 return true;
             case AskRest rest:
                 session.Lists.GiveNext(session, rest.Reference);
+                return true;
+            case RollBackOpen order:
+                ToLane(session, order.Action, order with { Operator = session.User ?? order.Operator }, octets);
                 return true;
             case ForgetDamage when handlers.TakeFromOperator(session, message):
                 return true; // it was about an action that is set aside

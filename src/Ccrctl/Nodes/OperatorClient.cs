@@ -17,6 +17,7 @@ public sealed class OperatorClient : IAsyncDisposable
         _requests = requests;
         Identity = welcome.Identity;
         ReportsHealth = welcome.ReportsHealth;
+        ReportsOpen = welcome.ReportsOpen;
     }
 
     /// <summary>Who the manager is.</summary>
@@ -24,6 +25,9 @@ public sealed class OperatorClient : IAsyncDisposable
 
     /// <summary>False up to release 0.2.0.</summary>
     internal bool ReportsHealth { get; }
+
+    /// <summary>False up to release 0.5.0.</summary>
+    internal bool ReportsOpen { get; }
 
     /// <summary>Opens the session.</summary>
     /// <exception cref="CommandFailedException">The node cannot be reached, or refuses.</exception>
@@ -163,6 +167,21 @@ public sealed class OperatorClient : IAsyncDisposable
 
     internal Task<string> RetireAsync(NodeName node, CancellationToken cancellation) =>
         OrderAsync(r => IfSupported(new RetirePeer(r, node, Environment.UserName)), cancellation);
+
+    internal async Task<OpenView> ViewAsync(NodeName node, AtomicActionId[] actions, CancellationToken cancellation) =>
+        (await AskAsync<OpenReport>(r => IfReportsOpen(new AskOpen(r, node, actions)), cancellation)
+            .ConfigureAwait(false)).View;
+
+    internal Task<Rollbacks> RollbacksAsync(CancellationToken cancellation) =>
+        AskAsync<Rollbacks>(r => IfReportsOpen(new AskRollbacks(r)), cancellation);
+
+    internal Task<string> RollBackAsync(AtomicActionId action, CancellationToken cancellation) =>
+        OrderAsync(r => IfReportsOpen(new RollBackOpen(r, action, Environment.UserName)), cancellation);
+
+    private SessionMessage IfReportsOpen(SessionMessage request) => ReportsOpen ? request
+        : throw new CommandFailedException(
+            ExitCodes.Refused,
+            $"{Identity.Node} runs an older release, which does not support this command. It needs 0.6.0 or later.");
 
     private SessionMessage IfSupported(SessionMessage request) => ReportsHealth ? request
         : throw new CommandFailedException(

@@ -65,6 +65,7 @@ internal sealed class ActionAtServers(AtomicAction action)
 
         if (refused is not null)
         {
+            action.State.FailedRequest = refused;
             throw new CcrRefusedException(refused);
         }
     }

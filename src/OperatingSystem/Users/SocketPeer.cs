@@ -19,6 +19,9 @@ internal static class SocketPeer
     /// <summary>The user id of the peer of a Unix socket, as the kernel tells it; null for anything else.</summary>
     public static int? UserIdOf(Socket socket) => Credentials(socket) is { } peer ? peer.UserId : null;
 
+    /// <summary>The process id of the peer of a Unix socket, as the kernel tells it; null for anything else.</summary>
+    public static int? ProcessIdOf(Socket socket) => Credentials(socket)?.ProcessId;
+
     /// <summary>
     /// All groups of the peer of a Unix socket, the primary one first, as they were when it connected; none for
     /// anything else.

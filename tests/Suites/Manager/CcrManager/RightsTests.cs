@@ -130,6 +130,7 @@ public sealed class RightsTests
     [
         new Resolve(reference, Unknown, null, Decision.Commit, "ann"),
         new ForgetDamage(reference, Unknown, "ann"),
+        new RollBackOpen(reference, Unknown, "ann"),
         new ResetNode(reference, NodeName.Parse("nara"), "ann"),
         new ResolveOrphan(reference, "orders", "x", OrphanDecision.Rollback, "ann"),
     ];
