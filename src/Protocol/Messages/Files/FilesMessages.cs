@@ -11,6 +11,9 @@ public sealed record FilesRequest(
     long Reference, AtomicActionId Action, long Incarnation, string Path, FileOperation Operation)
     : FilesMessage, IActionMessage, IReferenceMessage
 {
+    /// <summary>Octets of the same change that later requests bring. Null if the sender does not say.</summary>
+    public int? Following { get; init; }
+
     private protected override int Alternative => 0;
 
     private protected override void WriteFields(BerWriter writer)
@@ -20,11 +23,18 @@ public sealed record FilesRequest(
         writer.WriteInteger(C2, Incarnation);
         writer.WriteText(C3, Path);
         Operation.Write(writer, C4);
+        if (Following is { } following)
+        {
+            writer.WriteInteger(C5, following);
+        }
     }
 
     internal static FilesRequest Read(ref BerReader reader) => new(
         reader.ReadNatural(C0), reader.ReadAction(C1), reader.ReadNatural(C2), reader.ReadText(C3),
-        FileOperation.Read(ref reader, C4));
+        FileOperation.Read(ref reader, C4))
+    {
+        Following = reader.NextIs(C5) ? reader.ReadInt32(C5, 0, int.MaxValue) : null,
+    };
 }
 
 /// <summary>What the file Server answers. Contents compare by place, not octet by octet.</summary>

@@ -3,6 +3,7 @@ using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Files.Client;
+using Ccr.Resources.Files.Store;
 
 namespace Ccr.Resources.Files;
 
@@ -12,7 +13,8 @@ namespace Ccr.Resources.Files;
 /// </summary>
 /// <remarks>
 /// Every method throws <see cref="CcrRefusedException"/> if the Server rejects the request. Retry the victim of a
-/// deadlock as a new transaction (<see cref="CcrRetry"/>). A lost response makes the transaction rollback-only.
+/// deadlock as a new transaction (<see cref="CcrRetry"/>). A lost response makes the transaction rollback-only. A call
+/// takes effect wholly or not at all. Calls of one transaction for one file run in the order in which they were made.
 /// </remarks>
 public sealed class CcrFiles : IAsyncDisposable
 {
@@ -30,12 +32,13 @@ public sealed class CcrFiles : IAsyncDisposable
         AtomicAction action, string server, string path, bool forUpdate = false,
         CancellationToken cancellation = default)
     {
+        using FileCall call = await BeginAsync(action, server, path, cancellation).ConfigureAwait(false);
         byte[] content = [];
         long offset = 0;
         while (true)
         {
             ReadFile read = new(forUpdate, offset, FileLimits.ContentOctetsMax);
-            FilesReply part = await AskAsync(action, server, path, read, cancellation).ConfigureAwait(false);
+            FilesReply part = await call.AskAsync(read).ConfigureAwait(false);
             if (!part.Exists)
             {
                 return null;
@@ -88,27 +91,16 @@ public sealed class CcrFiles : IAsyncDisposable
     }
 
     /// <summary>Writes to an existing file at an offset, and extends it if necessary.</summary>
-    public async Task WriteAsync(
+    public Task WriteAsync(
         AtomicAction action, string server, string path, long offset, ReadOnlyMemory<byte> content,
-        CancellationToken cancellation = default)
-    {
-        foreach (ReadOnlyMemory<byte> part in Parts(content))
-        {
-            await AskAsync(action, server, path, new WriteFile(offset, part), cancellation).ConfigureAwait(false);
-            offset += part.Length;
-        }
-    }
+        CancellationToken cancellation = default) =>
+        AskAsync(action, server, path, new WriteFile(offset, content), cancellation);
 
     /// <summary>Appends to an existing file.</summary>
-    public async Task AppendAsync(
+    public Task AppendAsync(
         AtomicAction action, string server, string path, ReadOnlyMemory<byte> content,
-        CancellationToken cancellation = default)
-    {
-        foreach (ReadOnlyMemory<byte> part in Parts(content))
-        {
-            await AskAsync(action, server, path, new AppendFile(part), cancellation).ConfigureAwait(false);
-        }
-    }
+        CancellationToken cancellation = default) =>
+        AskAsync(action, server, path, new AppendFile(content), cancellation);
 
     /// <summary>Appends UTF-8 text to an existing file.</summary>
     public Task AppendTextAsync(
@@ -116,18 +108,10 @@ public sealed class CcrFiles : IAsyncDisposable
         AppendAsync(action, server, path, Encoding.UTF8.GetBytes(text), cancellation);
 
     /// <summary>Replaces the contents of a file. Creates the file and its directories if they are missing.</summary>
-    public async Task ReplaceAsync(
+    public Task ReplaceAsync(
         AtomicAction action, string server, string path, ReadOnlyMemory<byte> content,
-        CancellationToken cancellation = default)
-    {
-        bool first = true;
-        foreach (ReadOnlyMemory<byte> part in Parts(content))
-        {
-            FileOperation operation = first ? new ReplaceFile(part) : new AppendFile(part);
-            await AskAsync(action, server, path, operation, cancellation).ConfigureAwait(false);
-            first = false;
-        }
-    }
+        CancellationToken cancellation = default) =>
+        AskAsync(action, server, path, new ReplaceFile(content), cancellation);
 
     /// <summary>Replaces the contents of a file with UTF-8 text.</summary>
     public Task ReplaceTextAsync(
@@ -173,67 +157,49 @@ public sealed class CcrFiles : IAsyncDisposable
         : throw new CcrRefusedException(new Refusal(
             RefusalCode.Limit, $"'{path}' has {size} bytes, too many to be read at once: read it in parts."));
 
-    /// <summary>Parts that fit a frame; one, empty, for no content.</summary>
-    private static IEnumerable<ReadOnlyMemory<byte>> Parts(ReadOnlyMemory<byte> content)
-    {
-        int offset = 0;
-        do
-        {
-            int length = Math.Min(FileLimits.ContentOctetsMax, content.Length - offset);
-            yield return content.Slice(offset, length);
-            offset += length;
-        }
-        while (offset < content.Length);
-    }
-
     private async Task<FilesReply> AskAsync(
         AtomicAction action, string server, string path, FileOperation operation, CancellationToken cancellation)
     {
+        // A Server of 0.5.0 would find this out only at the last part.
+        if (FileUpdate.BroughtBy(operation) is > FileLimits.FileOctetsMax and var octets)
+        {
+            ThrowIfUnfit(path);
+            throw new CcrRefusedException(FileUpdate.TooLong(path, octets));
+        }
+
+        using FileCall call = await BeginAsync(action, server, path, cancellation).ConfigureAwait(false);
+        return await call.AskAsync(operation).ConfigureAwait(false);
+    }
+
+    private async Task<FileCall> BeginAsync(
+        AtomicAction action, string server, string path, CancellationToken cancellation)
+    {
         ArgumentNullException.ThrowIfNull(action);
-        BegunAt begun = action.PlaceOf(server).Begun
+        ThrowIfUnfit(path);
+        ServerPlace place = action.PlaceOf(server);
+        BegunAt begun = place.Begun
             ?? throw new InvalidOperationException($"'{server}' did not begin a branch of {action.Id}.");
-        FilesRequest message = new(0, action.Id, begun.Incarnation, path, operation);
-        using ActionRequest request = action.BeginRequest();
-        string address = AddressOf(action, server, begun);
-        FilesConnection connection = await ConnectedAsync(
-            () => ConnectAsync(address, action.PlaceOf(server).Node, action.Client), request, cancellation)
-            .ConfigureAwait(false);
-        FilesMessage answer = await request.WaitAsync(
-            stop => SentAsync(connection, message, request, stop), cancellation).ConfigureAwait(false);
-        request.Answered();
-        return answer as FilesReply ?? throw new CcrRefusedException(((FilesRefused)answer).Refusal);
-    }
-
-    private static async Task<FilesConnection> ConnectedAsync(
-        Func<Task<FilesConnection>> connect, ActionRequest request, CancellationToken cancellation)
-    {
+        FileCall call = new(action, server, begun.Incarnation, path, cancellation);
         try
         {
-            return await request.WaitToSendAsync(stop => connect().WaitAsync(stop), cancellation)
-                .ConfigureAwait(false);
+            string address = AddressOf(action, server, begun);
+            await call.OpenAsync(() => ConnectAsync(address, place.Node, action.Client)).ConfigureAwait(false);
+            return call;
         }
-        catch (IOException nobody)
+        catch
         {
-            request.Answered(); // nothing was sent, so that nothing was done
-            throw new CcrRefusedException(new Refusal(RefusalCode.ServerLost, nobody.Message), nobody);
+            call.Dispose();
+            throw;
         }
     }
 
-    private static async Task<FilesMessage> SentAsync(
-        FilesConnection connection, FilesRequest message, ActionRequest request, CancellationToken cancellation)
+    /// <summary>A request that cannot be encoded or decoded would end the connection of all transactions.</summary>
+    private static void ThrowIfUnfit(string path)
     {
-        try
+        ArgumentNullException.ThrowIfNull(path);
+        if (FilePath.TooLong(path) is { } refusal)
         {
-            return await connection.AskAsync(message, cancellation).ConfigureAwait(false);
-        }
-        catch (IOException broken)
-        {
-            Refusal unknown = new(
-                RefusalCode.ServerLost,
-                $"The connection to the file Server broke before '{message.Path}' was answered: {broken.Message} Retry "
-                + "as a new transaction.");
-            request.Unknown(unknown);
-            throw new CcrRefusedException(unknown, broken);
+            throw new CcrRefusedException(refusal);
         }
     }
 

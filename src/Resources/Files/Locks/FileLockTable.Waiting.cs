@@ -20,13 +20,23 @@ internal sealed partial class FileLockTable
         }
     }
 
+    private static LockWaiter? WaiterOf(LockOwner owner, LockedFile file) =>
+        file.Queue.Count == 0 ? null : owner.Waiting.Find(waiter => waiter.File == file);
+
+    /// <summary>A transaction has one place in a file's queue. With two, it would wait for its own lock.</summary>
+    private async ValueTask<LockedFile> AcquireAfterAsync(LockWaiter earlier, LockMode mode)
+    {
+        await earlier.Done.Task.ConfigureAwait(false);
+        return await AcquireAsync(earlier.Owner, earlier.File.Path, mode).ConfigureAwait(false);
+    }
+
     private static LockWaiter Enqueue(LockWaiter waiter)
     {
         LockedFile file = waiter.File;
         if (file.Queue.Count >= FileLimits.WaitersPerFileMax)
         {
             throw new StoreRefusedException(
-                RefusalCode.Limit,
+                RefusalCode.RetryLater,
                 $"{FileLimits.WaitersPerFileMax} requests wait for '{file.Path}', which is the limit: retry later.");
         }
 
@@ -63,7 +73,7 @@ internal sealed partial class FileLockTable
                 return;
             }
 
-            string holder = waiter.File.HeldBy(waiter.Owner);
+            string holder = InTheWayOf(waiter.File).HeldBy(waiter.Owner);
             Refuse(waiter, new StoreRefusedException(
                 RefusalCode.Deadlock,
                 $"Action {waiter.Owner.Action} waited {waiter.LimitLength.TotalMilliseconds:F0} ms for "
@@ -97,5 +107,25 @@ internal sealed partial class FileLockTable
 
         waiter.Owner.Waiting.Remove(waiter);
         waiter.Limit?.Dispose();
+    }
+
+    private void SchedulePoll(LockedFile file)
+    {
+        TimeSpan doubled = file.PollDelay * 2;
+        file.PollDelay = doubled < PollDelayMin ? PollDelayMin : doubled > PollDelayMax ? PollDelayMax : doubled;
+        file.Poll ??= _time.CreateTimer(
+            state => OnPoll((LockedFile)state!), file, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        file.Poll.Change(file.PollDelay, Timeout.InfiniteTimeSpan);
+    }
+
+    private void OnPoll(LockedFile file)
+    {
+        lock (_gate)
+        {
+            if (!_disposed && file.Queue.Count > 0)
+            {
+                Pump(file);
+            }
+        }
     }
 }

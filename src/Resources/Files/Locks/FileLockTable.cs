@@ -64,6 +64,11 @@ internal sealed partial class FileLockTable : IDisposable
             }
 
             file ??= Entry(owner, path);
+            if (WaiterOf(owner, file) is { } earlier)
+            {
+                return AcquireAfterAsync(earlier, mode);
+            }
+
             waiter = Enqueue(new LockWaiter(owner, file, mode, upgrade, bounded));
             Pump(file);
             if (!waiter.Done.Task.IsCompleted && bounded)
@@ -92,6 +97,7 @@ internal sealed partial class FileLockTable : IDisposable
             foreach (LockedFile file in owner.Held.Values)
             {
                 file.Holders.Remove(owner);
+                DropClaim(file);
             }
 
             foreach (LockedFile file in waiting.Select(waiter => waiter.File).Concat(owner.Held.Values).Distinct())
@@ -190,7 +196,7 @@ internal sealed partial class FileLockTable : IDisposable
         if (_files.Count >= _filesMax.Files)
         {
             throw new StoreRefusedException(
-                RefusalCode.Limit,
+                RefusalCode.RetryLater,
                 $"{_filesMax.Files} files are locked at this Server, which is the limit{_filesMax.Reason}: retry "
                 + "later.");
         }
@@ -208,7 +214,8 @@ internal sealed partial class FileLockTable : IDisposable
             FileLocker.Close(file);
         }
 
-        while (file.Queue.First?.Value is { } waiter && TryServe(file, waiter))
+        while (file.Queue.First?.Value is { } waiter
+            && (waiter.IsForName ? TryPass(waiter) : TryServe(file, waiter)))
         {
         }
 
@@ -267,32 +274,18 @@ internal sealed partial class FileLockTable : IDisposable
             return joins ? OsLockResult.Taken : OsLockResult.Busy;
         }
 
+        if (waiter.Upgrade)
+        {
+            RefuseOwnLink(waiter); // first, because an upgrade that fails may lose the shared lock
+        }
+
         OsLockResult result = waiter.Upgrade ? _locker.TryUpgrade(file) : _locker.TryOpen(file, waiter.Mode);
         if (result == OsLockResult.Busy)
         {
+            RefuseOwnLink(waiter);
             SchedulePoll(file);
         }
 
         return result;
-    }
-
-    private void SchedulePoll(LockedFile file)
-    {
-        TimeSpan doubled = file.PollDelay * 2;
-        file.PollDelay = doubled < PollDelayMin ? PollDelayMin : doubled > PollDelayMax ? PollDelayMax : doubled;
-        file.Poll ??= _time.CreateTimer(
-            state => OnPoll((LockedFile)state!), file, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-        file.Poll.Change(file.PollDelay, Timeout.InfiniteTimeSpan);
-    }
-
-    private void OnPoll(LockedFile file)
-    {
-        lock (_gate)
-        {
-            if (!_disposed && file.Queue.Count > 0)
-            {
-                Pump(file);
-            }
-        }
     }
 }

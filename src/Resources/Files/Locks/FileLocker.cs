@@ -32,6 +32,7 @@ internal sealed class FileLocker(RootFolder root)
         for (int i = 0; i < ReopenTriesMax; i++)
         {
             OpenedFile? opened;
+            file.Stat = null;
             try
             {
                 opened = root.Open(file.Path);
@@ -48,6 +49,7 @@ internal sealed class FileLocker(RootFolder root)
 
             file.File = opened.File;
             file.Writable = opened.Writable;
+            file.Stat = opened.Stat;
             if (mode == LockMode.Exclusive)
             {
                 RefuseReadOnly(file);

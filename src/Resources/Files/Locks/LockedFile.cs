@@ -15,6 +15,12 @@ internal sealed class LockedFile(FilePath path)
     /// <summary>The open and locked file; null while nobody of ours holds it, or where it does not exist.</summary>
     internal SafeFileHandle? File { get; set; }
 
+    /// <summary>The file that the path named at the last try to lock it. Null if there was none.</summary>
+    internal FileStat? Stat { get; set; }
+
+    /// <summary>Its exclusive holder creates it, and has claimed the name against directories.</summary>
+    internal bool IsNew { get; set; }
+
     /// <summary>False where this user may only read the file.</summary>
     internal bool Writable { get; set; }
 
@@ -35,6 +41,11 @@ internal sealed class LockedFile(FilePath path)
 
     /// <summary>Until the next try.</summary>
     internal TimeSpan PollDelay { get; set; }
+
+    /// <summary>True if the other entry is locked, and is a second name of this file.</summary>
+    internal bool IsLinkOf(LockedFile other) => other != this && other.File is not null
+        && Stat is { } mine && other.Stat is { } its && mine.Inode == its.Inode && mine.Device == its.Device
+        && (mine.Links > 1 || its.Links > 1);
 
     /// <summary>Who is in the way, for people.</summary>
     internal string HeldBy(LockOwner asker)
@@ -62,6 +73,9 @@ internal sealed class LockWaiter(LockOwner owner, LockedFile file, LockMode mode
 
     /// <summary>The owner holds it shared, and wants it exclusive.</summary>
     internal bool Upgrade { get; } = upgrade;
+
+    /// <summary>It takes no lock, and waits only until the name of a new file is free.</summary>
+    internal bool IsForName { get; init; }
 
     /// <summary>Where it stands in the file's queue; null before and after.</summary>
     internal LinkedListNode<LockWaiter>? Place { get; set; }

@@ -12,17 +12,15 @@ internal static class RedoBuilder
     internal static RedoImage Build(RedoImage image, IEnumerable<FileUpdate> updates, LockOwner owner, RootFolder root)
     {
         List<RedoEntry> entries = [];
-        HashSet<string> folders = new(StringComparer.Ordinal);
         foreach (FileUpdate update in updates.OrderBy(update => update.Path.Text, StringComparer.Ordinal))
         {
             if (EntryOf(update, owner.Held[update.Path.Text], root) is { } entry)
             {
                 entries.Add(entry);
-                folders.UnionWith(entry.Kind == RedoKind.Create ? root.MissingFolders(entry.Path) : []);
             }
         }
 
-        return image with { Entries = entries, Folders = [.. folders.Order(StringComparer.Ordinal)] };
+        return image with { Entries = entries };
     }
 
     /// <summary>Null where nothing is changed.</summary>

@@ -35,7 +35,7 @@ internal sealed class FilesSink(FileStore store, SocketAccess access, Action<str
         if (served.Enter() > FileLimits.RequestsPerConnectionMax)
         {
             served.Leave();
-            connection.Send<FilesMessage>(new FilesRefused(request.Reference, new Refusal(
+            connection.Send<FilesMessage>(store.Refuse(request, new Refusal(
                 RefusalCode.Limit,
                 $"{FileLimits.RequestsPerConnectionMax} requests of this connection are in progress, which is the "
                 + "limit: await some first.")));

@@ -27,14 +27,27 @@ internal sealed class FilePath
     /// <inheritdoc/>
     public override string ToString() => Text;
 
+    /// <summary>The paths of its folders, the outer one first.</summary>
+    internal IEnumerable<string> Folders()
+    {
+        for (int end = Text.IndexOf('/', StringComparison.Ordinal); end >= 0; end = Text.IndexOf('/', end + 1))
+        {
+            yield return Text[..end];
+        }
+    }
+
+    /// <summary>The rejection of a path that is past the limit, or null. Clients check it before they send.</summary>
+    internal static Refusal? TooLong(string text) => Encoding.UTF8.GetByteCount(text) > FileLimits.PathOctetsMax
+        ? new(RefusalCode.Limit, $"The path is longer than {FileLimits.PathOctetsMax} bytes: use a shorter one.")
+        : null;
+
     /// <summary>Checks a path of a request.</summary>
     /// <exception cref="StoreRefusedException">It is none; the text says what is wrong.</exception>
     internal static FilePath Parse(string text)
     {
-        if (Encoding.UTF8.GetByteCount(text) > FileLimits.PathOctetsMax)
+        if (TooLong(text) is { } refusal)
         {
-            throw new StoreRefusedException(
-                RefusalCode.Limit, $"The path is longer than {FileLimits.PathOctetsMax} bytes: use a shorter one.");
+            throw new StoreRefusedException(refusal);
         }
 
         text = text.Replace(Path.DirectorySeparatorChar, '/');

@@ -116,7 +116,7 @@ internal sealed partial class FileStore
     {
         try
         {
-            image = RedoBuilder.Build(image, action.Close(), action.Owner, _root);
+            image = BuildImage(action, image);
             if (image.Entries.Count == 0)
             {
                 End(action, branch.Id, DoneOutcome.RolledBack); // a rollback may cross this answer, a commit cannot
@@ -137,6 +137,9 @@ internal sealed partial class FileStore
             return RefusePrepare(action, branch, image, RefusalOf(failure));
         }
     }
+
+    private RedoImage BuildImage(StoreAction action, RedoImage head) =>
+        _newFolders.Join(RedoBuilder.Build(head, action.Close(), action.Owner, _root));
 
     private BranchAnswer RefusePrepare(StoreAction action, StoreBranch branch, RedoImage image, Refusal refusal)
     {
@@ -193,10 +196,10 @@ internal sealed partial class FileStore
 
     private BranchAnswer CommitActive(StoreAction action, StoreBranch branch, RedoImage image)
     {
-        bool written = false;
+        bool written = false, decided = false;
         try
         {
-            image = RedoBuilder.Build(image, action.Close(), action.Owner, _root);
+            image = BuildImage(action, image);
             if (image.Entries.Count == 0)
             {
                 End(action, branch.Id, DoneOutcome.Committed);
@@ -205,22 +208,19 @@ internal sealed partial class FileStore
 
             written = true;
             _state.WriteImage(image, () => _applier.Reserve(image, action.Owner));
+            decided = true;
             return ApplyDecided(action, image, recovered: false);
         }
-        catch (StoreRefusedException refused)
+        catch (Exception failure) when (failure is StoreRefusedException || IsFailure(failure))
         {
-            return RefuseOnePhase(action, branch, refused.Message);
-        }
-        catch (Exception failure) when (IsFailure(failure))
-        {
-            if (written && (failure is ForceFailedException || !Undecide(action, image)))
+            string why = failure is StoreRefusedException ? failure.Message : RefusalOf(failure).Text;
+            if (decided || (written && (failure is ForceFailedException || !Undecide(action, image))))
             {
-                string why = RefusalOf(failure).Text;
                 Fail($"It is unknown whether {image.Key} is committed: {why} The next start resolves it.");
                 return BranchAnswer.Silent;
             }
 
-            return RefuseOnePhase(action, branch, RefusalOf(failure).Text);
+            return RefuseOnePhase(action, branch, why);
         }
     }
 

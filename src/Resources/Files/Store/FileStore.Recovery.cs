@@ -116,11 +116,14 @@ internal sealed partial class FileStore
             }
 
             StoreAction action = Adopt(image);
+            _newFolders.Rejoin(image);
             foreach (RedoEntry entry in image.Entries)
             {
                 await LockAgainAsync(action, entry, stop).ConfigureAwait(false);
             }
 
+            _locks.ClaimNamesAgain(
+                action.Owner, image.Entries.Where(entry => entry.Kind == RedoKind.Create).Select(entry => entry.Path));
             if (image.Decided)
             {
                 CompleteDecided(action, image);

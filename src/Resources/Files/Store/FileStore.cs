@@ -18,6 +18,7 @@ internal sealed partial class FileStore : IDisposable
     private readonly FileLockTable _locks;
     private readonly RedoApplier _applier;
     private readonly MemoryBudget _budget;
+    private readonly NewFolders _newFolders;
     private readonly EndedBranches _ended = new();
     private readonly Lock _gate = new();
     private readonly Dictionary<AtomicActionId, StoreAction> _actions = [];
@@ -34,6 +35,7 @@ internal sealed partial class FileStore : IDisposable
         _locks = new FileLockTable(root, options.Time, limit, options.LockedFiles);
         _applier = new RedoApplier(root, _locks, options.NewName, options.Fault);
         _budget = new MemoryBudget(options.StoreOctetsMax);
+        _newFolders = new NewFolders(root);
     }
 
     /// <summary>Which start of this Server this is (SEM-7).</summary>
@@ -78,8 +80,8 @@ internal sealed partial class FileStore : IDisposable
                 if (_actions.Count >= FileLimits.OpenActionsMax)
                 {
                     return BranchAnswer.Refused(
-                        RefusalCode.Limit,
-                        $"{FileLimits.OpenActionsMax} actions are open at this Server: retry later.");
+                        RefusalCode.RetryLater,
+                        $"{FileLimits.OpenActionsMax} transactions are open at this Server: retry later.");
                 }
 
                 action = new StoreAction(actionId);
@@ -90,37 +92,6 @@ internal sealed partial class FileStore : IDisposable
             {
                 return Join(action, branch);
             }
-        }
-    }
-
-    /// <summary>Serves a Client's request, after waiting for the file's lock if need be.</summary>
-    internal async ValueTask<FilesMessage> ServeAsync(FilesRequest request)
-    {
-        StoreAction? action = null;
-        try
-        {
-            FilePath path = FilePath.Parse(request.Path);
-            action = Find(request);
-            action.BeginRequest();
-            try
-            {
-                bool reads = request.Operation is ReadFile { ForUpdate: false };
-                LockMode mode = reads ? LockMode.Shared : LockMode.Exclusive;
-                LockedFile file = await LockAsync(action, path, mode, request.Operation).ConfigureAwait(false);
-                return action.Serve(request, file, _budget);
-            }
-            finally
-            {
-                action.EndRequest();
-            }
-        }
-        catch (StoreRefusedException refused)
-        {
-            return Refuse(request, action, refused.Refusal);
-        }
-        catch (Exception failure) when (IsFailure(failure))
-        {
-            return Refuse(request, action, RefusalOf(failure));
         }
     }
 
@@ -146,22 +117,6 @@ internal sealed partial class FileStore : IDisposable
         return found;
     }
 
-    /// <summary>What a request brings is memory as well, for as long as it waits.</summary>
-    private async ValueTask<LockedFile> LockAsync(
-        StoreAction action, FilePath path, LockMode mode, FileOperation operation)
-    {
-        int brought = FileUpdate.BroughtBy(operation);
-        _budget.Take(brought);
-        try
-        {
-            return await _locks.AcquireAsync(action.Owner, path, mode).ConfigureAwait(false);
-        }
-        finally
-        {
-            _budget.Take(-brought);
-        }
-    }
-
     /// <summary>A failure of the machine, not a mistake in this program.</summary>
     private static bool IsFailure(Exception failure) =>
         failure is IOException or UnauthorizedAccessException or OutOfMemoryException;
@@ -176,7 +131,7 @@ internal sealed partial class FileStore : IDisposable
 
         string at = _options.Name.Length == 0 ? "" : _options.Name + ": ";
         return failure is OutOfMemoryException
-            ? new Refusal(RefusalCode.Limit, at + "The file Server is out of memory: retry later, or give it more.")
+            ? new(RefusalCode.RetryLater, at + "The file Server is out of memory: retry later, or give it more.")
             : new Refusal(RefusalCode.Resource, at + failure.Message);
     }
 
@@ -195,41 +150,6 @@ internal sealed partial class FileStore : IDisposable
 
     private static Refusal Stopping() => new(
         RefusalCode.Stopping, "The file Server is stopping after a failed write: retry when it runs again.");
-
-    private StoreAction Find(FilesRequest request)
-    {
-        lock (_gate)
-        {
-            if (_failed != 0)
-            {
-                throw new StoreRefusedException(Stopping());
-            }
-
-            if (request.Incarnation == Incarnation && _actions.TryGetValue(request.Action, out StoreAction? action))
-            {
-                return action;
-            }
-        }
-
-        throw _ended.Knows(request.Action)
-            ? new StoreRefusedException(
-                RefusalCode.WrongState, $"Action {request.Action} has ended here: begin a new action for more work.")
-            : new StoreRefusedException(
-                RefusalCode.NotBegun,
-                $"Action {request.Action} has not begun at incarnation {Incarnation} of this Server (the request names "
-                + $"{request.Incarnation}): the Server was restarted, or never told. Retry as a new action.");
-    }
-
-    /// <summary>A victim of a deadlock can only be rolled back, and holds nothing from then on (SEM-8, 12).</summary>
-    private FilesRefused Refuse(FilesRequest request, StoreAction? action, Refusal refusal)
-    {
-        if (action is not null && refusal.Code == RefusalCode.Deadlock)
-        {
-            Doom(action, refusal);
-        }
-
-        return new FilesRefused(request.Reference, refusal);
-    }
 
     private void Doom(StoreAction action, Refusal why)
     {
@@ -269,6 +189,7 @@ internal sealed partial class FileStore : IDisposable
         if (last)
         {
             action.DropUpdates(_budget);
+            _newFolders.Leave(action.Id, keeps: outcome != DoneOutcome.RolledBack);
             _locks.ReleaseAll(action.Owner);
             _options.Fault(FaultPoint.LocksFreed);
         }

@@ -13,6 +13,7 @@ internal sealed class FileUpdate
     private byte[] _octets = [];
     private int _length;
     private FileBase? _seen;
+    private bool _mayContinue;
 
     private FileUpdate(FilePath path, bool exists, int length)
     {
@@ -33,6 +34,12 @@ internal sealed class FileUpdate
     /// <summary>Octets now.</summary>
     internal int Length => _length;
 
+    /// <summary>Octets when the change that is in progress is complete. The transaction's limit counts these.</summary>
+    internal long Counted { get; private set; }
+
+    /// <summary>True while it holds only a part of a change. It must not be committed then.</summary>
+    internal bool IsCut { get; private set; }
+
     /// <summary>Octets of memory that it takes.</summary>
     internal int Held => _octets.Length;
 
@@ -45,7 +52,7 @@ internal sealed class FileUpdate
         long size = file is null ? 0 : FileStat.Of(file).Size;
         return size <= FileLimits.FileOctetsMax
             ? new FileUpdate(path, file is not null, (int)size)
-            : throw TooLong(path, size);
+            : throw new StoreRefusedException(TooLong(path.Text, size));
     }
 
     /// <summary>Octets of content that come with an operation.</summary>
@@ -57,57 +64,82 @@ internal sealed class FileUpdate
         _ => 0,
     };
 
-    /// <summary>What the file would have with this operation done, for the limits.</summary>
-    internal long LengthAfter(FileOperation operation) => operation switch
+    /// <summary>The rejection of a file that is past the limit.</summary>
+    internal static Refusal TooLong(string path, long octets) => new(
+        RefusalCode.Limit,
+        $"'{path}' has or would have {octets} bytes; files of more than {FileLimits.FileOctetsMax} cannot be "
+        + "updated.");
+
+    /// <summary>The file's length after a request and all that follow it in the same change.</summary>
+    /// <exception cref="StoreRefusedException">The change is impossible.</exception>
+    internal long LengthAfter(FilesRequest request)
     {
-        WriteFile write => Math.Max(_length, Math.Min(write.Offset, FileLimits.FileOctetsMax) + write.Content.Length),
-        AppendFile append => _length + (long)append.Content.Length,
-        ReplaceFile replace => replace.Content.Length,
-        DeleteFile => 0,
-        _ => _length,
-    };
+        if (request.Operation is not ReplaceFile)
+        {
+            NeedFile(request.Operation is WriteFile at ? at.Offset : 0);
+        }
 
-    /// <summary>Memory that it would take with this operation done.</summary>
-    internal long HeldAfter(FileOperation operation) => operation is WriteFile or AppendFile
-        ? RoomFor(LengthAfter(operation))
-        : LengthAfter(operation);
+        long brought = (long)BroughtBy(request.Operation) + (request.Following ?? 0);
+        long length = request.Operation switch
+        {
+            WriteFile write => Math.Max(_length, write.Offset + brought),
+            AppendFile => _length + brought,
+            ReplaceFile => brought,
+            _ => 0,
+        };
+        return length <= FileLimits.FileOctetsMax
+            ? length
+            : throw new StoreRefusedException(TooLong(Path.Text, length));
+    }
 
-    /// <summary>Does a change. When it is refused, or fails, the update is what it was.</summary>
-    /// <param name="operation">The change.</param>
+    /// <summary>Memory that it would take after a change that leads to this length.</summary>
+    internal long HeldAfter(FileOperation operation, long length) =>
+        operation is WriteFile or AppendFile ? RoomFor(length) : length;
+
+    /// <summary>
+    /// Serves a request, and takes the memory for all that follow it in the same change. When it is refused, or fails,
+    /// the update is what it was.
+    /// </summary>
+    /// <param name="request">The change, or a part of it.</param>
     /// <param name="file">The locked file, or null where there is none.</param>
-    internal void Do(FileOperation operation, SafeFileHandle? file)
+    internal void Do(FilesRequest request, SafeFileHandle? file)
     {
-        switch (operation)
+        long length = LengthAfter(request);
+        switch (request.Operation)
         {
             case WriteFile write:
-                NeedFile(write.Offset);
-                Put(write.Offset, write.Content.Span, file);
+                Put((int)write.Offset, write.Content.Span, length, file);
                 break;
             case AppendFile append:
-                NeedFile(0);
-                Put(_length, append.Content.Span, file);
+                Put(_length, append.Content.Span, length, file);
                 break;
             case ReplaceFile replace:
-                byte[] whole = replace.Content.ToArray();
+                byte[] whole = new byte[length];
+                replace.Content.CopyTo(whole);
                 _seen ??= FileBase.Of(file);
-                (_octets, _length, Exists) = (whole, whole.Length, true);
+                (_octets, _length, Exists, IsCut) = (whole, replace.Content.Length, true, false);
                 break;
             case DeleteFile:
-                NeedFile(0);
                 _seen ??= FileBase.Of(file);
-                (_octets, _length, Exists) = ([], 0, false);
+                (_octets, _length, Exists, IsCut) = ([], 0, false, false);
                 break;
             default:
                 throw new StoreRefusedException(
                     RefusalCode.ProtocolError, "This Server does not know the operation: use read, write, append, "
                     + "replace or delete.");
         }
+
+        Counted = length;
+        IsCut = request.Following is { } following ? following > 0 : IsCut;
+        _mayContinue = request.Following is null && BroughtBy(request.Operation) == FileLimits.ContentOctetsMax;
     }
 
-    private static StoreRefusedException TooLong(FilePath path, long octets) => new(
-        RefusalCode.Limit,
-        $"'{path}' has or would have {octets} bytes; files of more than {FileLimits.FileOctetsMax} cannot be "
-        + "updated.");
+    /// <summary>
+    /// A Client of 0.5.0 does not mark the parts of a change. A rejected write that follows a full part is taken for
+    /// the rest of that change.
+    /// </summary>
+    internal void NoteRejected(FileOperation operation) =>
+        IsCut |= _mayContinue && operation is WriteFile or AppendFile;
 
     private void NeedFile(long offset)
     {
@@ -125,22 +157,16 @@ internal sealed class FileUpdate
 
         if (offset > FileLimits.FileOctetsMax)
         {
-            throw TooLong(Path, offset);
+            throw new StoreRefusedException(TooLong(Path.Text, offset));
         }
     }
 
-    private void Put(long offset, ReadOnlySpan<byte> content, SafeFileHandle? file)
+    private void Put(int offset, ReadOnlySpan<byte> content, long room, SafeFileHandle? file)
     {
-        long length = Math.Max(_length, offset + content.Length);
-        if (length > FileLimits.FileOctetsMax)
-        {
-            throw TooLong(Path, length);
-        }
-
         byte[] octets = _octets;
-        if (length > octets.Length)
+        if (room > octets.Length)
         {
-            octets = new byte[RoomFor(length)];
+            octets = new byte[RoomFor(room)];
             _octets.AsSpan(0, Math.Min(_length, _octets.Length)).CopyTo(octets);
         }
 
@@ -148,11 +174,11 @@ internal sealed class FileUpdate
         _octets = octets;
         if (offset > _length)
         {
-            _octets.AsSpan(_length, (int)offset - _length).Clear();
+            _octets.AsSpan(_length, offset - _length).Clear();
         }
 
-        content.CopyTo(_octets.AsSpan((int)offset));
-        _length = (int)length;
+        content.CopyTo(_octets.AsSpan(offset));
+        _length = Math.Max(_length, offset + content.Length);
     }
 
     private static FileBase ReadInto(Span<byte> octets, SafeFileHandle file)

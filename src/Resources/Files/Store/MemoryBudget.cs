@@ -25,9 +25,9 @@ internal sealed class MemoryBudget(long octetsMax)
         {
             Interlocked.Add(ref _octets, -octets);
             throw new StoreRefusedException(
-                RefusalCode.Limit,
-                $"The updates of all open actions fill the {octetsMax} bytes of memory that this Server has for them: "
-                + "retry later.");
+                RefusalCode.RetryLater,
+                $"The updates of all open transactions fill the {octetsMax} bytes of memory that this Server has for "
+                + "them: retry later.");
         }
     }
 }

@@ -6,7 +6,8 @@ namespace Ccr.Resources.Files.Store;
 /// <summary>A file that was opened below the root.</summary>
 /// <param name="File">The open file.</param>
 /// <param name="Writable">False where this user may only read it.</param>
-internal sealed record OpenedFile(SafeFileHandle File, bool Writable);
+/// <param name="Stat">Which file it is.</param>
+internal sealed record OpenedFile(SafeFileHandle File, bool Writable, FileStat Stat);
 
 /// <summary>
 /// The folder that the Server serves. Every path is walked part by part without following a symbolic link, so that
@@ -94,8 +95,7 @@ internal sealed class RootFolder : IDisposable
         }
 
         folder?.Dispose();
-        return Enumerable.Range(there + 1, path.Parts.Count - 1 - there)
-            .Select(parts => string.Join('/', path.Parts.Take(parts)));
+        return path.Folders().Skip(there);
     }
 
     /// <summary>Removes a folder that is empty; any other stays.</summary>
@@ -142,13 +142,14 @@ internal sealed class RootFolder : IDisposable
             return error.Problem == Problem.Missing ? null : throw CannotOpen(path, error);
         }
 
-        if (!FileStat.Of(file).IsRegular)
+        FileStat stat = FileStat.Of(file);
+        if (!stat.IsRegular)
         {
             file.Dispose();
             throw NotAFile(path);
         }
 
-        return new OpenedFile(file, writable);
+        return new OpenedFile(file, writable, stat);
     }
 
     private static Exception CannotOpen(FilePath path, SystemError error) => error.Problem switch
@@ -160,7 +161,7 @@ internal sealed class RootFolder : IDisposable
             RefusalCode.Resource,
             $"'{path}' exists, but the file Server may not read it: give its user read permission."),
         Problem.TooManyOpen => new StoreRefusedException(
-            RefusalCode.Limit,
+            RefusalCode.RetryLater,
             $"'{path}' cannot be opened: too many files are open. Retry later, or raise 'ulimit -n'."),
         _ => error.As($"'{path}' cannot be opened"),
     };

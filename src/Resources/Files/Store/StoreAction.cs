@@ -100,14 +100,31 @@ internal sealed class StoreAction(AtomicActionId id)
                 return FileReader.Read(request.Reference, read, file, _updates.GetValueOrDefault(file.Path.Text));
             }
 
-            bool isNew = !_updates.TryGetValue(file.Path.Text, out FileUpdate? update);
-            update ??= FileUpdate.Of(file.Path, file.File);
-            long more = update.LengthAfter(request.Operation) - (isNew ? 0 : update.Length);
+            FileUpdate update = _updates.GetValueOrDefault(file.Path.Text) ?? FileUpdate.Of(file.Path, file.File);
+            long length = update.LengthAfter(request), more = length - update.Counted;
             CheckLimit(more);
-            Change(update, request.Operation, file, budget);
+            Change(update, request, update.HeldAfter(request.Operation, length), file, budget);
             _updates[file.Path.Text] = update;
             Octets += more;
             return new FilesReply(request.Reference, update.Exists, update.Length, default);
+        }
+    }
+
+    /// <summary>The action's change of a file, or null. It holds the exclusive lock of such a file.</summary>
+    internal FileUpdate? UpdateOf(string path)
+    {
+        lock (Gate)
+        {
+            return _updates.GetValueOrDefault(path);
+        }
+    }
+
+    /// <inheritdoc cref="FileUpdate.NoteRejected"/>
+    internal void NoteRejected(FilesRequest request)
+    {
+        lock (Gate)
+        {
+            UpdateOf(request.Path.Replace(Path.DirectorySeparatorChar, '/'))?.NoteRejected(request.Operation);
         }
     }
 
@@ -136,6 +153,14 @@ internal sealed class StoreAction(AtomicActionId id)
                 throw new StoreRefusedException(
                     RefusalCode.WrongState,
                     $"{_requests} requests of action {Id} are still in progress: await them before you commit.");
+            }
+
+            if (_updates.Values.FirstOrDefault(update => update.IsCut) is { } cut)
+            {
+                throw new StoreRefusedException(
+                    RefusalCode.Resource,
+                    $"A large write to '{cut.Path}' was cut short, so the file is half written. After such an error, "
+                    + "replace or delete the file, or roll back.");
             }
 
             Closed = true;
@@ -172,14 +197,14 @@ internal sealed class StoreAction(AtomicActionId id)
     }
 
     /// <summary>The memory is taken before there is more to put into it.</summary>
-    private void Change(FileUpdate update, FileOperation operation, LockedFile file, MemoryBudget budget)
+    private void Change(FileUpdate update, FilesRequest request, long held, LockedFile file, MemoryBudget budget)
     {
         int before = update.Held;
-        long taken = Math.Max(0, update.HeldAfter(operation) - before);
+        long taken = Math.Max(0, held - before);
         budget.Take(taken);
         try
         {
-            update.Do(operation, file.File);
+            update.Do(request, file.File);
         }
         finally
         {

@@ -39,7 +39,7 @@ public sealed class MemoryTests
         await bench.Replace(action, "a", "1");
         bench.Fault = at => FailAt(at, point);
         Refusal refusal = bench.Prepare(action).Refusal!;
-        Assert.Equal(RefusalCode.Limit, refusal.Code);
+        Assert.Equal(RefusalCode.RetryLater, refusal.Code);
         Assert.Contains("out of memory", refusal.Text);
         Assert.Equal((0, 0), (bench.Store.LockedFiles, bench.Store.OctetsHeld));
     }
@@ -72,7 +72,7 @@ public sealed class MemoryTests
         AtomicActionId holder = bench.Begin(), waiter = bench.Begin(), late = bench.Begin();
         await bench.Read(holder, "a", forUpdate: true);
         Task<FilesReply> waits = bench.Replace(waiter, "a", new string('x', 900));
-        Assert.Equal(RefusalCode.Limit, (await bench.Refused(late, "b", new ReplaceFile(new byte[200]))).Code);
+        Assert.Equal(RefusalCode.RetryLater, (await bench.Refused(late, "b", new ReplaceFile(new byte[200]))).Code);
 
         bench.Rollback(holder);
         await waits;

@@ -98,7 +98,7 @@ public sealed class PathTests
         AtomicActionId first = bench.Begin(), second = bench.Begin();
         await bench.Replace(first, "a", new string('x', 900));
         Assert.Equal(
-            RefusalCode.Limit, (await bench.Refused(second, "b", new ReplaceFile(new byte[200]))).Code);
+            RefusalCode.RetryLater, (await bench.Refused(second, "b", new ReplaceFile(new byte[200]))).Code);
         bench.Rollback(first);
         await bench.Replace(second, "b", new string('y', 200));
     }
