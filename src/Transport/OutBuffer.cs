@@ -33,7 +33,16 @@ internal sealed class OutBuffer(Carrier carrier, FramedConnectionOptions options
             }
 
             int before = _filling.Length;
-            message.Write(_filling);
+            try
+            {
+                message.Write(_filling);
+            }
+            catch (Exception)
+            {
+                _filling.Truncate(before); // a part of a frame would corrupt the frames of other senders
+                throw;
+            }
+
             _octets += _filling.Length - before;
             wrong = Complaint(before);
         }

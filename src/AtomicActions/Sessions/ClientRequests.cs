@@ -28,8 +28,24 @@ internal sealed class ClientRequests(Lane lane)
 
         lane.Trace(open.Action, "client", lane.SelfLabel, "TransOpen");
         Opened(open.Session, open.Action, message.TimeoutMs).Invite(message.Servers, places => lane.Reply(
-            open.Action, open.Session, new TransOpenAck(message.Reference, open.Action, places)));
+            open.Action, open.Session, Sendable(new TransOpenAck(message.Reference, open.Action, places))));
     }
+
+    /// <summary>
+    /// A response that exceeds a frame would close the Client's session. It is cut to one refusal, after which the
+    /// Client rolls back. The places of fewer Servers fit even with the longest refusals.
+    /// </summary>
+    private static TransOpenAck Sendable(TransOpenAck ack) =>
+        ack.Places.Count < Limits.FrameOctetsMax / (2 * Limits.TextOctetsMax) || MessageCheck.Of(ack) is not { } limit
+            ? ack
+            : ack with
+            {
+                Places =
+                [
+                    ack.Places.FirstOrDefault(place => place.Refused is not null)
+                        ?? ack.Places[0] with { Begun = null, Refused = limit },
+                ],
+            };
 
     /// <summary>TransClose; repeated after the end, it is answered as then (SEM-1).</summary>
     internal void Close(SessionId session, TransClose close)
@@ -236,5 +252,5 @@ internal sealed class ClientRequests(Lane lane)
 
     private Refusal? WhyFull() =>
         lane.Actions.Count < Limits.OpenActionsPerLaneMax ? null : new Refusal(RefusalCode.Limit,
-            $"{Limits.OpenActionsPerLaneMax} actions are open here; try again when some have ended.");
+            $"{Limits.OpenActionsPerLaneMax} transactions are open here; try again when some have ended.");
 }

@@ -87,6 +87,8 @@ internal sealed class ActionAtManager(
     /// <exception cref="CcrManagerLostException">The session broke: the action is rolled back.</exception>
     public async Task<ServerPlace> ExtendAsync(string server, CancellationToken cancellation)
     {
+        // A rejected name must leave the action as it was.
+        TransOpenSub message = new TransOpenSub(session.NextReference(), action.Id, Branch: null, server).Checked();
         action.ExcludeOnePhase(LogUse.OfServer(server));
         RequireLog();
         StartTelling();
@@ -98,7 +100,6 @@ internal sealed class ActionAtManager(
         IsExtended = true;
         try
         {
-            TransOpenSub message = new(session.NextReference(), action.Id, Branch: null, server);
             SessionMessage answer = await action.Client.RequestAsync(session, message, cancellation)
                 .ConfigureAwait(false);
             return answer is TransOpenSubAck ack ? ack.Place : throw CcrClient.Unexpected(session, answer);
@@ -174,7 +175,10 @@ internal sealed class ActionAtManager(
 
         try
         {
-            TransRollback message = new(session.NextReference(), action.Id);
+            TransRollback message = new(session.NextReference(), action.Id)
+            {
+                Cause = action.State.RollbackOnly ?? action.State.FailedRequest,
+            };
             Volatile.Write(ref _endingReference, message.Reference);
             SessionMessage said = await action.Client.RequestAsync(session, message, cancellation)
                 .ConfigureAwait(false);

@@ -91,7 +91,7 @@ public sealed class AtomicAction : IAsyncDisposable
     /// <summary>Returns the location of one of the transaction's Servers.</summary>
     /// <exception cref="InvalidOperationException">That Server does not take part.</exception>
     public ServerPlace PlaceOf(string server) => AtServers.Find(server) ?? throw new InvalidOperationException(
-        $"The action {Id} has no branch at '{server}': name it in TransOpenAsync or TransOpenSubAsync.");
+        $"The transaction {Id} has no branch at '{server}': name it in TransOpenAsync or TransOpenSubAsync.");
 
     /// <summary>Adds a Server to the transaction.</summary>
     /// <exception cref="CcrRefusedException">The Server could not begin its branch.</exception>
@@ -186,6 +186,7 @@ public sealed class AtomicAction : IAsyncDisposable
         {
             if (Enlisted.All.Count > 0 && !AtManager.Session.IsLost)
             {
+                Enlisted.ThrowIfOverLimit();
                 AtManager.StartTelling();
                 Enlisted.Enlist(AtManager.TimeoutLeftMs);
             }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Ccr.Client.Watching;
+using Ccr.Protocol;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Transport;
@@ -10,7 +11,7 @@ namespace Ccr.Client;
 /// A connection to the transaction manager of this node. It begins transactions, and carries any number of them
 /// concurrently. If the connection is lost, the next call reconnects.
 /// </summary>
-public sealed class CcrClient : IAsyncDisposable, ISessionEvents
+public sealed partial class CcrClient : IAsyncDisposable, ISessionEvents
 {
     private readonly string _managerSocket;
     private readonly CcrClientOptions _options;
@@ -76,7 +77,9 @@ public sealed class CcrClient : IAsyncDisposable, ISessionEvents
     /// <see cref="TimeSpan.Zero"/> and <see cref="Timeout.InfiniteTimeSpan"/> use the maximum, 24 days.
     /// </param>
     /// <param name="cancellation">Cancels the wait. A transaction that begins nevertheless is rolled back.</param>
-    /// <exception cref="CcrRefusedException">A Server could not begin its branch. No transaction was begun.</exception>
+    /// <exception cref="CcrRefusedException">
+    /// A Server could not begin its branch, or a name or the list exceeds a limit. No transaction was begun.
+    /// </exception>
     /// <exception cref="CcrManagerLostException">The manager is unreachable. No transaction was begun.</exception>
     public Task<AtomicAction> TransOpenAsync(
         IReadOnlyList<string> servers, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
@@ -91,7 +94,13 @@ public sealed class CcrClient : IAsyncDisposable, ISessionEvents
         int timeoutMs = timeout is { } t ? (int)Math.Clamp(t.TotalMilliseconds, 1, int.MaxValue) : 0;
         try
         {
+            // The response repeats a Server's addresses for each mention of its name.
             TransOpen message = new(session.NextReference(), servers, timeoutMs);
+            if (message.Servers.Count > Limits.BranchesPerActionMax)
+            {
+                message = message.Checked() with { Servers = [.. message.Servers.Distinct()] };
+            }
+
             SessionMessage answer = await RequestAsync(session, message, cancellation).ConfigureAwait(false);
             TransOpenAck ack = answer as TransOpenAck ?? throw Unexpected(session, answer);
             return await OpenedAsync(ack).ConfigureAwait(false);
@@ -462,11 +471,13 @@ public sealed class CcrClient : IAsyncDisposable, ISessionEvents
 
     private async Task<ManagerSession> ConnectAsync()
     {
-        Hello hello = new(ManagerSession.ProtocolVersion, SessionRole.Client, _options.Program, Address: null)
+        string program = _options.Program == "client" ? AppDomain.CurrentDomain.FriendlyName : _options.Program;
+        Hello hello = new(ManagerSession.ProtocolVersion, SessionRole.Client, program, Address: null)
         {
             ReportsHealth = true,
             ReportsWaits = true,
         };
+        _ = hello.Checked();
         ManagerSession session = await LateRetry.RunAsync(
             async stop => await ManagerSession
                 .ConnectAsync(Host?.Socket ?? _managerSocket, hello, this, _options.Time, stop).ConfigureAwait(false),

@@ -5,7 +5,10 @@ namespace Ccr.Client;
 /// <summary>The options of a <see cref="CcrClient"/>.</summary>
 public sealed record CcrClientOptions
 {
-    /// <summary>The program's name in the manager's status, for example "orders-service".</summary>
+    /// <summary>
+    /// The program's name in the manager's status, for example "orders-service". The default stands for the name of the
+    /// executable.
+    /// </summary>
     public string Program { get; init; } = "client";
 
     /// <summary>How often to try to connect, with exponential backoff, before failing.</summary>

@@ -39,9 +39,9 @@ internal sealed class EndByManager(AtomicAction action, EnlistedPhases phases)
     /// <param name="cancellation">Ends the wait.</param>
     public async Task<Refusal?> PrepareAsync(bool asksForVotes, CancellationToken cancellation)
     {
-        if (action.AtManager.WhyLogCannotDecide() is { } noLog)
+        if ((action.AtManager.WhyLogCannotDecide() ?? action.Enlisted.WhyOverLimit()) is { } obstacle)
         {
-            return noLog;
+            return obstacle;
         }
 
         action.AtManager.StartTelling();

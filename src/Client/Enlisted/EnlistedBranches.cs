@@ -55,6 +55,9 @@ internal sealed class EnlistedBranches(EnlistedReport report)
         }
     }
 
+    /// <summary>Ccr's own database branches need no check. Their names are validated, and their notes short.</summary>
+    private bool AreOwn => _branches.TrueForAll(b => b is ISessionBranch);
+
     public void Add(IApplicationBranch branch) => _branches.Add(branch);
 
     public IApplicationBranch? Find(string database)
@@ -89,9 +92,21 @@ internal sealed class EnlistedBranches(EnlistedReport report)
     /// <summary>It is ended by itself, apart from the others.</summary>
     public void SetAside(IApplicationBranch branch) => _branches.Remove(Aside = branch);
 
+    /// <summary>Why the manager could not be told of the branches, or null.</summary>
+    public Refusal? WhyOverLimit() => AreOwn ? null : report.Check(Writers());
+
+    /// <exception cref="CcrRefusedException">The manager could not be told of the branches.</exception>
+    public void ThrowIfOverLimit()
+    {
+        if (WhyOverLimit() is { } why)
+        {
+            throw new CcrRefusedException(why);
+        }
+    }
+
     /// <summary>Tells the manager of the branches that it does not know yet; nothing is waited for.</summary>
     public void Enlist(int timeoutMs, bool isFirstWord = false) =>
-        report.Enlist(_branches.Where(b => !b.IsReadOnly).Select(b => Named(b, b.Note)), timeoutMs, isFirstWord);
+        report.Enlist(Writers(), timeoutMs, isFirstWord);
 
     /// <summary>Prepares all, side by side; null when nothing stands against committing, else why.</summary>
     /// <param name="history">Learns of a branch that has changed nothing.</param>
@@ -140,6 +155,7 @@ internal sealed class EnlistedBranches(EnlistedReport report)
             }
         }
 
+        why ??= AreOwn ? null : report.Check(_ready);
         if (KeepFailed is null)
         {
             report.TellOver(over ?? Enumerable.Empty<(ApplicationBranch, BranchEnd)>());
@@ -279,6 +295,9 @@ internal sealed class EnlistedBranches(EnlistedReport report)
 
         return Named(branch, branch.Note);
     }
+
+    private IEnumerable<ApplicationBranch> Writers() =>
+        _branches.Where(b => !b.IsReadOnly).Select(b => Named(b, b.Note));
 
     private static ApplicationBranch Named(IApplicationBranch branch, string note) =>
         new(branch.Database, branch.Branch, note);

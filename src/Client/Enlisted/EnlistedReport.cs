@@ -40,6 +40,10 @@ internal sealed class EnlistedReport(
         }
     }
 
+    /// <summary>Why the branches cannot be named in one message, or null. Enlist is the longest such message.</summary>
+    public Refusal? Check(IEnumerable<ApplicationBranch> branches) =>
+        MessageCheck.Of(new Enlist(action, of, int.MaxValue, [.. branches]));
+
     /// <summary>The manager knows none of the branches after all.</summary>
     public void Reset() => _told.Clear();
 
@@ -147,7 +151,7 @@ internal sealed class EnlistedReport(
     /// </summary>
     private void TellUnsaid(bool isCommitted = false)
     {
-        if (_unsaid.Count == 0 || session.IsLost)
+        if (_unsaid.Count == 0 || session.IsLost || Check(_unsaid.Select(one => one.Branch)) is not null)
         {
             return;
         }

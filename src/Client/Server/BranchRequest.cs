@@ -2,7 +2,7 @@ namespace Ccr.Client;
 
 /// <summary>
 /// A request that is running in a branch of this Server. <see cref="CcrServer.TryEnter"/> creates it. Dispose of it
-/// after responding: the branch cannot be prepared while a request is running.
+/// before responding: the branch cannot be prepared while a request is running.
 /// </summary>
 public sealed class BranchRequest : IDisposable
 {

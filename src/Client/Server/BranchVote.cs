@@ -39,6 +39,10 @@ public sealed record BranchVote
 /// <param name="Text">The damage or the reason for the rollback, or empty.</param>
 public sealed record BranchEnd(DoneOutcome Outcome, string Text)
 {
+    /// <summary>Committed, rolled back, or heuristic damage.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is not a member of the enumeration.</exception>
+    public DoneOutcome Outcome { get; init => field = Defined(value); } = Defined(Outcome);
+
     /// <summary>True if the branch was not found, because it had already been finished elsewhere.</summary>
     public bool WasGone { get; init; }
 
@@ -56,4 +60,8 @@ public sealed record BranchEnd(DoneOutcome Outcome, string Text)
 
     /// <summary>Heuristic hazard: the outcome of the branch cannot be determined.</summary>
     public static BranchEnd Hazard(string text) => new(DoneOutcome.Hazard, text);
+
+    private static DoneOutcome Defined(DoneOutcome outcome) => Enum.IsDefined(outcome)
+        ? outcome
+        : throw new ArgumentOutOfRangeException(nameof(outcome), outcome, "The value is not a DoneOutcome.");
 }

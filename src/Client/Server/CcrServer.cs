@@ -46,6 +46,7 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
     internal BranchContext? Find(AtomicActionId action, BranchId branch) => _work.Find(new BranchKey(action, branch));
 
     /// <summary>Starts a Server without waiting for the manager. To wait, await <see cref="Registered"/>.</summary>
+    /// <exception cref="ArgumentException">An option exceeds a limit, such as 64 bytes for the name.</exception>
     public static CcrServer Start(CcrServerOptions options, IBranchResource resource)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -54,6 +55,13 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
         // What is wrong with a path is said now, not at each attempt.
         _ = Transport.FrameAddress.Parse("unix:" + options.ManagerSocket);
         _ = options.LocationSocket is null ? null : Transport.FrameAddress.Parse("unix:" + options.LocationSocket);
+        Register register = new(1, options.Name, options.Kind, options.Incarnation, options.Addresses);
+        Hello hello = new(ManagerSession.ProtocolVersion, SessionRole.Server, options.Program, Address: null);
+        if ((MessageCheck.Of(register) ?? MessageCheck.Of(hello with { Known = options.ManagerSeen })) is { } limit)
+        {
+            throw new ArgumentException(limit.Text, nameof(options));
+        }
+
         LineLog lines = new(options.Log, options.LoggerFactory, "Ccr.Server");
         return new CcrServer(options with { Log = lines.Warn }, resource);
     }
@@ -64,7 +72,7 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
     /// </summary>
     /// <param name="action">The transaction ID from the request's context.</param>
     /// <param name="incarnation">The incarnation from the request's context.</param>
-    /// <param name="request">Dispose of it after responding.</param>
+    /// <param name="request">Dispose of it before responding.</param>
     /// <param name="refusal">The error to respond with if the result is false.</param>
     public bool TryEnter(
         AtomicActionId action, long incarnation,
@@ -261,7 +269,8 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
         do
         {
             int next = Math.Min(at + ClientLimits.FoundPart, found.Count);
-            session.Send(new Found(_options.Name, [.. found.Skip(at).Take(next - at)], Last: next == found.Count));
+            Found part = new(_options.Name, [.. found.Skip(at).Take(next - at)], Last: next == found.Count);
+            session.Send(part.Checked());
             session.Flush();
             at = next;
         }

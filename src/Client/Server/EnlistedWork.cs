@@ -65,7 +65,7 @@ internal sealed class EnlistedWork(BranchContext context)
     }
 
     /// <summary>The manager is told before the branch is used for the first time; nothing is waited for.</summary>
-    /// <exception cref="CcrRefusedException">The Server's branch is prepared or over.</exception>
+    /// <exception cref="CcrRefusedException">The Server's branch has voted or ended, or a limit is hit.</exception>
     public void Add(ManagerSession session, IApplicationBranch branch, Action<EnlistedBelow> register)
     {
         lock (_lock)
@@ -78,6 +78,12 @@ internal sealed class EnlistedWork(BranchContext context)
 
             _session = session;
             _report ??= new EnlistedReport(session, Context.Action, Context.Branch);
+            if (branch is not ISessionBranch && !branch.IsReadOnly
+                && _report.Check([new(branch.Database, branch.Branch, branch.Note)]) is { } limit)
+            {
+                throw new CcrRefusedException(limit);
+            }
+
             _branches ??= new EnlistedBranches(_report) { KeepFailed = KeepFailed };
             EnlistedBelow enlisted = new(this, session, branch);
             register(enlisted); // orders may come as soon as it is enlisted

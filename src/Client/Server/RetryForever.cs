@@ -1,3 +1,5 @@
+using Ccr.Protocol.Messages;
+
 namespace Ccr.Client;
 
 /// <summary>
@@ -17,7 +19,11 @@ internal sealed class RetryForever(CcrServerOptions options, CancellationToken s
         {
             try
             {
-                return await call(slot.Context, CancellationToken.None).ConfigureAwait(false);
+                BranchEnd end = await call(slot.Context, CancellationToken.None).ConfigureAwait(false);
+
+                // The manager closes the session of a Server that hands over a branch of its own.
+                return end is not { Outcome: DoneOutcome.HandedOver } ? end : throw new InvalidOperationException(
+                    "A resource cannot return BranchEnd.HandedOver, which is only for enlisted branches.");
             }
             catch (Exception e)
             {

@@ -18,12 +18,18 @@ public static class ServerAddress
     public static async Task<Place> FindAsync(
         string locationSocket, string server, CancellationToken cancellation = default)
     {
+        LookUp question = new(1, server, Fresh: true, FromPeer: false);
+        if (MessageCheck.Of(question, LocationMessage.Decode) is { } limit)
+        {
+            throw new CcrRefusedException(limit);
+        }
+
         Answer answer = new();
         FramedConnection connection = FramedConnection.Start(
             await FrameDialer.ConnectToServiceAsync(locationSocket, cancellation).ConfigureAwait(false), answer);
         await using (connection.ConfigureAwait(false))
         {
-            connection.Send<LocationMessage>(new LookUp(1, server, Fresh: true, FromPeer: false));
+            connection.Send<LocationMessage>(question);
             connection.Flush();
             return await answer.Came.Task.WaitAsync(cancellation).ConfigureAwait(false) switch
             {

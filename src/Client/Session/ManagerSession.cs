@@ -117,11 +117,12 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
 
     /// <summary>Sends a request and waits for its answer.</summary>
     /// <exception cref="SessionLostException">The session ended: whether it was carried out is unknown.</exception>
-    /// <exception cref="CcrRefusedException">The manager refused the request.</exception>
+    /// <exception cref="CcrRefusedException">The manager refused the request, or it exceeds a limit.</exception>
     /// <exception cref="OperationCanceledException">The caller no longer waits; it may be carried out.</exception>
     public async Task<SessionMessage> RequestAsync<TRequest>(TRequest request, CancellationToken cancellation)
         where TRequest : SessionMessage, IReferenceMessage
     {
+        _ = request.Checked();
         TaskCompletionSource<SessionMessage> pending = new(TaskCreationOptions.RunContinuationsAsynchronously);
         _pending[request.Reference] = pending;
         _connection.Send<SessionMessage>(request);

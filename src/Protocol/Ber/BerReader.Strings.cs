@@ -27,12 +27,16 @@ public ref partial struct BerReader
             return octets;
         }
 
-        FailAt(BerError.TooLong, start);
+        FailAt(BerError.TooLong, start, $"A text can have at most {octetsMax} bytes, not {octets.Length}.");
         return default;
     }
 
     /// <summary>OCTET STRING whose length has bounds; outside of them is <see cref="BerError.BadValue"/>.</summary>
-    public ReadOnlySpan<byte> ReadOctets(int tag, int octetsMin, int octetsMax)
+    public ReadOnlySpan<byte> ReadOctets(int tag, int octetsMin, int octetsMax) =>
+        ReadOctets(tag, octetsMin, octetsMax, "A value");
+
+    /// <summary>The same, with the subject of the sentence that names the limit.</summary>
+    internal ReadOnlySpan<byte> ReadOctets(int tag, int octetsMin, int octetsMax, string subject)
     {
         int start = _position;
         ReadOnlySpan<byte> octets = ReadOctets(tag);
@@ -41,7 +45,7 @@ public ref partial struct BerReader
             return octets;
         }
 
-        FailAt(BerError.BadValue, start);
+        FailAt(BerError.BadValue, start, $"{subject} must have {octetsMin} to {octetsMax} bytes, not {octets.Length}.");
         return default;
     }
 

@@ -31,7 +31,7 @@ public ref partial struct BerReader
             return value;
         }
 
-        FailAt(BerError.BadValue, start);
+        FailAt(BerError.BadValue, start, $"A number must be in the range {min} to {max}, not {value}.");
         return 0;
     }
 

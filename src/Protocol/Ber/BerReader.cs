@@ -187,10 +187,12 @@ public ref partial struct BerReader
     /// <summary>Says that the decoding failed here. The first error stays.</summary>
     public void Fail(BerError error) => FailAt(error, _position);
 
-    private void FailAt(BerError error, int position)
+    /// <summary>The same at another position. The limit is a sentence for the sender of the value.</summary>
+    internal void FailAt(BerError error, int position, string? limit = null)
     {
         if (_status.Error == BerError.None)
         {
+            _status.Limit = limit;
             _status.Error = error;
             _status.Position = position;
         }

@@ -56,6 +56,9 @@ public struct BerStatus : IEquatable<BerStatus>
     /// <summary>The octet at which it went wrong, counted from the start of the frame.</summary>
     public int Position { get; set; }
 
+    /// <summary>A sentence that names the exceeded limit, or null if the error has another cause.</summary>
+    internal string? Limit { get; set; }
+
     /// <summary>True while nothing went wrong.</summary>
     public readonly bool Ok => Error == BerError.None;
 

@@ -1,3 +1,4 @@
+using System.Text;
 using Ccr.Protocol.Ber;
 using static Ccr.Protocol.Messages.ComponentTags;
 
@@ -22,9 +23,11 @@ public sealed record Refusal(RefusalCode Code, string Text) : IBerValue
 
     internal void WriteFields(BerWriter writer)
     {
-        writer.WriteEnumerated(C0, (int)Code);
+        // A resource makes its own refusals, and each must arrive. What the decoder would reject is left out.
+        writer.WriteEnumerated(C0, Math.Max((int)Code, (int)RefusalCode.Unspecified));
         writer.WriteClipped(C1, Text);
-        if (OverloadedService is not null)
+        if (OverloadedService is { Length: > 0 }
+            && Encoding.UTF8.GetByteCount(OverloadedService) <= Limits.ServerNameOctetsMax)
         {
             writer.WriteServerName(C2, OverloadedService);
         }

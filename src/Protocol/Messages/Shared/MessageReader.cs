@@ -29,7 +29,7 @@ internal static class MessageReader
 
     internal static string ReadServerName(this ref BerReader reader, int tag)
     {
-        ReadOnlySpan<byte> octets = reader.ReadOctets(tag, 1, Limits.ServerNameOctetsMax);
+        ReadOnlySpan<byte> octets = reader.ReadOctets(tag, 1, Limits.ServerNameOctetsMax, "A Server's name");
         if (NameCache.TryGet(octets, out string name))
         {
             return name;
@@ -41,7 +41,7 @@ internal static class MessageReader
 
     internal static NodeName ReadNode(this ref BerReader reader, int tag)
     {
-        ReadOnlySpan<byte> octets = reader.ReadOctets(tag, 1, Limits.NodeNameOctetsMax);
+        ReadOnlySpan<byte> octets = reader.ReadOctets(tag, 1, Limits.NodeNameOctetsMax, "A node's name");
         if (NameCache.TryGet(octets, out string name) && NodeName.TryParse(name, out NodeName node))
         {
             return node;
@@ -155,7 +155,8 @@ internal static class MessageReader
         {
             if (count == Limits.ListItemsMax)
             {
-                inner.Fail(BerError.TooManyItems);
+                inner.FailAt(
+                    BerError.TooManyItems, inner.Position, $"A list can have at most {Limits.ListItemsMax} items.");
                 break;
             }
 

@@ -34,8 +34,9 @@ internal static class MessageWriter
     /// <summary>
     /// A text for people: a part beyond the limit is cut off, so that no sentence can break a connection.
     /// </summary>
-    internal static void WriteClipped(this BerWriter writer, int tag, string text)
+    internal static void WriteClipped(this BerWriter writer, int tag, string? text)
     {
+        text ??= "";
         if (text.Length <= Limits.TextOctetsMax / 3 || Encoding.UTF8.GetByteCount(text) <= Limits.TextOctetsMax)
         {
             writer.WriteText(tag, text);
