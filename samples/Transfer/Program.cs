@@ -14,19 +14,21 @@ if (args is not [string folder, string money, string from, string to]
     return 2;
 }
 
+int attempts = 0;
 try
 {
     await using CcrFiles files = new();
     await using CcrClient client = await CcrClient.ConnectAsync(new NodeLayout(folder).ManagerSocket);
 
-    // The victim of a deadlock, or of a node that was just restarted, is tried again as a new action.
-    CcrRetryResult result = await CcrRetry.RunAsync(client, [.. new[] { payer, payee }.Distinct()], MoveAsync);
-    Console.WriteLine($"{result.Outcome}, tried again {result.Retries} times");
-    return result.Outcome.IsCommitted ? 0 : 1;
+    // RunAsync commits or throws. After a deadlock or a restart of a node, it runs the work again.
+    CcrOutcome outcome = await client.RunAsync([.. new[] { payer, payee }.Distinct()], MoveAsync);
+    Console.WriteLine($"{outcome}, tried again {Retries()} times");
+    return 0;
 
     // Both files change, or neither does: that is what the action is for.
     async Task MoveAsync(AtomicAction action, CancellationToken cancellation)
     {
+        attempts++;
         await AddAsync(payer, payerPath, -amount);
         await AddAsync(payee, payeePath, amount);
 
@@ -39,6 +41,11 @@ try
         }
     }
 }
+catch (CcrRolledBackException e)
+{
+    Console.WriteLine($"{e.Outcome}, tried again {Retries()} times");
+    return 1;
+}
 catch (CcrManagerLostException e)
 {
     Console.Error.WriteLine(e.Message); // nothing was done
@@ -49,5 +56,7 @@ catch (CcrOutcomeUnknownException e)
     Console.Error.WriteLine($"{e.Message} Ask later: ccrctl show {e.Action}");
     return 4;
 }
+
+int Retries() => Math.Max(attempts - 1, 0);
 
 static CcrRefusedException No(string why) => new(new Refusal(RefusalCode.Resource, why));

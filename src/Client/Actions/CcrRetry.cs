@@ -45,7 +45,8 @@ public sealed record CcrRetryOptions
 
 /// <summary>
 /// Runs work in a transaction, and retries it as a new transaction after a transient failure, such as a deadlock or an
-/// unreachable node. An unknown outcome or a partial commit is never retried.
+/// unreachable node. An unknown outcome or a partial commit is never retried. It returns a rollback as a result, which
+/// must be checked. <see cref="CcrClient.RunAsync"/> throws instead.
 /// </summary>
 public static class CcrRetry
 {
@@ -57,9 +58,11 @@ public static class CcrRetry
         or RefusalCode.NotBegun or RefusalCode.Timeout or RefusalCode.Stopping;
 
     /// <summary>
-    /// Begins a transaction at the Servers, runs the work, and commits. A <see cref="CcrRefusedException"/> from the
+    /// Begins a transaction at the Servers, runs the work, and commits. The result must be checked, because a rollback
+    /// does not throw. <see cref="CcrClient.RunAsync"/> throws instead. A <see cref="CcrRefusedException"/> from the
     /// work counts as a rollback of that attempt. Any other exception rolls back and is rethrown.
     /// </summary>
+    /// <returns>The outcome of the last attempt. Nothing was committed unless its <c>IsCommitted</c> is true.</returns>
     /// <exception cref="CcrOutcomeUnknownException">An attempt may have committed. It was not retried.</exception>
     /// <exception cref="CcrManagerLostException">The manager stayed unreachable. Nothing was committed.</exception>
     public static async Task<CcrRetryResult> RunAsync(

@@ -1,0 +1,26 @@
+namespace Ccr.Client;
+
+/// <content>Transactions that commit when their work returns.</content>
+public sealed partial class CcrClient
+{
+    /// <summary>
+    /// Begins a transaction at the Servers, runs the work, and commits. It throws unless the transaction has committed.
+    /// After a transient failure, such as a deadlock or a restart of a node, the work runs again in a new transaction.
+    /// </summary>
+    /// <param name="servers">The Servers' names.</param>
+    /// <param name="work">
+    /// A <see cref="CcrRefusedException"/> from it counts as a rollback of that attempt. Any other exception rolls back
+    /// and is rethrown.
+    /// </param>
+    /// <param name="options">The retries, their delays and the timeout.</param>
+    /// <param name="cancellation">Cancels the work and the waits, but not a commit that was already requested.</param>
+    /// <returns>The outcome, which is always a commit. It lists any heuristic damage.</returns>
+    /// <exception cref="CcrRolledBackException">The last attempt was rolled back. The message says why.</exception>
+    /// <exception cref="CcrOutcomeUnknownException">An attempt may have committed. It was not retried.</exception>
+    /// <exception cref="CcrManagerLostException">The manager stayed unreachable. Nothing was committed.</exception>
+    public async Task<CcrOutcome> RunAsync(
+        IReadOnlyList<string> servers, Func<AtomicAction, CancellationToken, Task> work,
+        CcrRetryOptions? options = null, CancellationToken cancellation = default) =>
+        (await CcrRetry.RunAsync(this, servers, work, options, cancellation).ConfigureAwait(false))
+            .Outcome.EnsureCommitted();
+}
