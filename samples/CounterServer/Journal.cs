@@ -16,6 +16,8 @@ internal enum Step
     Rollback,
     CommitOnePhase,
     Forget,
+    ManagerSeen,
+    ManagerCleared,
 }
 
 /// <summary>
@@ -24,16 +26,31 @@ internal enum Step
 internal sealed record Entry(
     Step Step, string Action = "", string Branch = "", string Node = "", UInt128 Log = default, uint Epoch = 0)
 {
+    /// <summary>What the branch adds to the counter.</summary>
+    public long Amount { get; init; } = 1;
+
+    /// <summary>Identifies the manager's start. An old copy of its log is recognized by this.</summary>
+    public LogStart? Start { get; init; }
+
     [JsonIgnore]
     public string Key => $"{Action} {Branch}";
 
-    public static Entry Of(Step step, BranchContext branch) => new(
-        step, branch.Action.ToString(), branch.Branch.ToString(),
-        branch.Manager.Node.ToString(), branch.Manager.Log.Value, branch.Manager.Epoch);
+    /// <summary>The branch's tag is the sum of its requests. A branch without a request adds one.</summary>
+    public static Entry Of(Step step, BranchContext branch) => Of(step, branch.Manager) with
+    {
+        Action = branch.Action.ToString(),
+        Branch = branch.Branch.ToString(),
+        Amount = (long?)branch.Tag ?? 1,
+    };
 
-    public FoundBranch ToFound(FoundState state) =>
+    public static Entry Of(Step step, ManagerIdentity manager) =>
+        new(step, "", "", manager.Node.ToString(), manager.Log.Value, manager.Epoch) { Start = manager.Start };
+
+    public ManagerIdentity ToManager() => new(NodeName.Parse(Node), new LogIdentity(Log), Epoch) { Start = Start };
+
+    public FoundBranch ToFound() =>
         AtomicActionId.TryParse(Action, out AtomicActionId? action) && BranchId.TryParse(Branch, out BranchId? branch)
-            ? new(action, branch, new ManagerIdentity(NodeName.Parse(Node), new LogIdentity(Log), Epoch), state)
+            ? new(action, branch, ToManager(), Step == Step.Prepare ? FoundState.Ready : FoundState.Committed)
             : throw new InvalidDataException($"The journal is damaged: '{Key}' is not a branch.");
 }
 
