@@ -85,4 +85,11 @@ internal static partial class LocationLog
     /// <summary>A client has disconnected.</summary>
     [LoggerMessage(1315, LogLevel.Debug, "{Who} is gone: {Reason}")]
     public static partial void LocationClientClosed(this ILogger logger, string? who, string? reason);
+
+    /// <summary>The list of the node's recent Servers cannot be read or written.</summary>
+    /// <remarks>Check the disk and the file's owner. Do not stop the node for this.</remarks>
+    [LoggerMessage(
+        1316, LogLevel.Warning,
+        "'{Path}' cannot be used, so a Server that starts late can be reported as unknown. {Why}")]
+    public static partial void RecentServersUnusable(this ILogger logger, string path, string why);
 }

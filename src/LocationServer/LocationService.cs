@@ -18,17 +18,19 @@ public sealed class LocationService : IAsyncDisposable
     private readonly FrameListener _nodeListener;
     private readonly FrameListener _peerListener;
     private readonly PeerSet _peers;
+    private readonly RecentServersFile _recent;
     private readonly Task _managerSession;
     private IPlaceDirectory? _cluster;
     private bool _disposed;
 
     private LocationService(
-        FrameListener nodeListener, FrameListener peerListener, PeerSet peers,
+        FrameListener nodeListener, FrameListener peerListener, PeerSet peers, RecentServersFile recent,
         Func<CancellationToken, Task> managerSession)
     {
         _nodeListener = nodeListener;
         _peerListener = peerListener;
         _peers = peers;
+        _recent = recent;
         _managerSession = Task.Run(() => managerSession(_stopping.Token));
     }
 
@@ -57,33 +59,34 @@ public sealed class LocationService : IAsyncDisposable
         FrameListenerOptions listening = new() { Log = line => log.LocationListener(line), Time = time };
 
         SocketAccess access = SocketAccess.Of(options.Access);
-        FrameListener peerListener = FrameListener.Start(
-            "tcp:" + options.Listen, new PeerSink(node, table, log),
-            listening with
+        RecentServersFile recent = new(Path.Combine(layout.Root, "location.servers"), table, time, log);
+        FrameListener? peerListener = null;
+        try
+        {
+            peerListener = FrameListener.Start("tcp:" + options.Listen, new PeerSink(node, table, log), listening with
             {
                 Credentials = credentials,
                 Access = access,
                 Host = options.Host,
                 AnnouncedPort = options.AnnouncedPort,
             });
-        lookUps.Cluster = options.Cluster?.Invoke(() => table.Use((known, nowMs) => known.List(nowMs)), log);
-        try
-        {
+            lookUps.Cluster = options.Cluster?.Invoke(() => table.Use((known, nowMs) => known.List(nowMs)), log);
             FrameListener nodeListener = FrameListener.Start(
-                "unix:" + layout.LocationSocket, new NodeSink(table, lookUps, access, log),
+                "unix:" + layout.LocationSocket, new NodeSink(table, recent, lookUps, access, log),
                 listening with { GroupId = access.GroupId });
             string address = HostAndPort(peerListener);
             NodeLayout.WriteAddress(layout.LocationAddressFile, address);
             ManagerConnection session = new(
                 node, layout.ManagerSocket, address, lookUps, peers, dialer, time, log);
-            return new LocationService(nodeListener, peerListener, peers, session.RunAsync)
+            return new LocationService(nodeListener, peerListener, peers, recent, session.RunAsync)
             {
                 _cluster = lookUps.Cluster,
             };
         }
         catch
         {
-            await peerListener.DisposeAsync().ConfigureAwait(false);
+            await (peerListener?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
+            await recent.DisposeAsync().ConfigureAwait(false);
             await (lookUps.Cluster?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
             throw;
         }
@@ -103,6 +106,7 @@ public sealed class LocationService : IAsyncDisposable
         await _nodeListener.DisposeAsync().ConfigureAwait(false);
         await _peerListener.DisposeAsync().ConfigureAwait(false);
         await _peers.DisposeAsync().ConfigureAwait(false);
+        await _recent.DisposeAsync().ConfigureAwait(false);
         await (_cluster?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
         _stopping.Dispose();
     }

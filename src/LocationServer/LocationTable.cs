@@ -36,6 +36,8 @@ public sealed class LocationTable
         _settleMs = settleMs;
     }
 
+    internal RecentServers Recent { get; } = new();
+
     /// <summary>
     /// Registers a Server of this node, or renews its lease. A higher incarnation replaces a lower one, a lower one is
     /// refused; so is the same incarnation from elsewhere, for each start of a Server raises it (SEM-7).
@@ -67,6 +69,7 @@ public sealed class LocationTable
 
         grantedMs = Math.Clamp(leaseMs, Limits.LeaseMsMin, Limits.LeaseMsMax);
         _own[place.Server] = new Registration(place, nowMs + grantedMs);
+        Recent.Keep(place.Server, nowMs + grantedMs + RecentServers.AwayMs);
         return null;
     }
 
@@ -89,6 +92,7 @@ public sealed class LocationTable
         }
 
         _own.Remove(server);
+        Recent.Keep(server, nowMs + RecentServers.AwayMs);
         return null;
     }
 
@@ -106,7 +110,7 @@ public sealed class LocationTable
 
         return Own(server, nowMs) is { } place
             ? LocationAnswer.Found(place)
-            : LocationAnswer.Refused(IsSettling(server, nowMs) ?? new Refusal(
+            : LocationAnswer.Refused(IsSettling(server, nowMs) ?? IsAway(server, default, nowMs) ?? new Refusal(
                 RefusalCode.NoSuchServer, $"No Server '{server}' is registered at {_node}."));
     }
 
@@ -143,7 +147,12 @@ public sealed class LocationTable
     /// <param name="silent">The peers that did not answer.</param>
     /// <param name="nowMs">The time.</param>
     public LocationAnswer Settle(
-        string server, IEnumerable<Place> claims, IReadOnlyCollection<NodeName> silent, long nowMs)
+        string server, IEnumerable<Place> claims, IReadOnlyCollection<NodeName> silent, long nowMs) =>
+        Settle(server, claims, silent, awayAt: default, nowMs);
+
+    /// <summary>The same, if the peer <paramref name="awayAt"/> has answered that its Server is away.</summary>
+    internal LocationAnswer Settle(
+        string server, IEnumerable<Place> claims, IReadOnlyCollection<NodeName> silent, NodeName awayAt, long nowMs)
     {
         Place? best = Own(server, nowMs);
         foreach (Place claim in claims.OrderBy(claim => claim.Node))
@@ -156,11 +165,11 @@ public sealed class LocationTable
         {
             // Whoever answered is older than what the silent node had: no place, rather than a stale one. Goes on
             // being believed for its old lifetime alone.
-            return LocationAnswer.Refused(NobodyHas(server, silent, nowMs));
+            return LocationAnswer.Refused(NobodyHas(server, silent, awayAt, nowMs));
         }
 
         LocationAnswer answer = best is null
-            ? LocationAnswer.Refused(NobodyHas(server, silent, nowMs))
+            ? LocationAnswer.Refused(NobodyHas(server, silent, awayAt, nowMs))
             : LocationAnswer.Found(best);
         bool own = best is not null && best.Node == _node;
         if (own)
@@ -219,11 +228,19 @@ public sealed class LocationTable
         RefusalCode.RetryLater,
         $"The Location Server of {_node} was just started, and Server '{server}' has not registered yet: try again.");
 
-    private Refusal NobodyHas(string server, IReadOnlyCollection<NodeName> silent, long nowMs)
+    /// <summary>The transient error for a Server that this node or a peer has had recently, or else null.</summary>
+    private Refusal? IsAway(string server, NodeName peer, long nowMs) =>
+        (Recent.Contains(server, nowMs) ? _node : peer) is { IsNone: false } node
+            ? new Refusal(
+                RefusalCode.ServerLost,
+                $"Server '{server}' of {node} is away: it has stopped, and has not registered again. Try again.")
+            : null;
+
+    private Refusal NobodyHas(string server, IReadOnlyCollection<NodeName> silent, NodeName awayAt, long nowMs)
     {
         if (silent.Count == 0)
         {
-            return IsSettling(server, nowMs) ?? new Refusal(
+            return IsSettling(server, nowMs) ?? IsAway(server, awayAt, nowMs) ?? new Refusal(
                 RefusalCode.NoSuchServer,
                 $"No Server '{server}' is registered at {_node} or any of its peers: start it, or check its name.");
         }

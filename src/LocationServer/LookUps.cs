@@ -79,6 +79,7 @@ internal sealed class LookUps(SharedTable table, PeerSet peers, TimeProvider tim
 
         List<Place> claims = [];
         List<NodeName> silent = [.. peers.Unplaced()];
+        NodeName awayAt = default;
         for (int i = 0; i < asked.Length; i++)
         {
             if (!answers[i].Answered)
@@ -89,9 +90,13 @@ internal sealed class LookUps(SharedTable table, PeerSet peers, TimeProvider tim
             {
                 claims.Add(place);
             }
+            else if (answers[i].IsAway)
+            {
+                awayAt = asked[i].Node;
+            }
         }
 
-        return table.Use((known, nowMs) => known.Settle(server, claims, silent, nowMs));
+        return table.Use((known, nowMs) => known.Settle(server, claims, silent, awayAt, nowMs));
     }
 
     private async Task ForgetAsync(string server, Task<LocationAnswer> asking)

@@ -5,10 +5,11 @@ using Microsoft.Extensions.Logging;
 namespace Ccr.LocationServer;
 
 /// <summary>Servers and operators of this node, over its Unix-domain socket.</summary>
-internal sealed class NodeSink(SharedTable table, LookUps lookUps, SocketAccess access, ILogger log)
-    : LocationSink(log)
+internal sealed class NodeSink(
+    SharedTable table, RecentServersFile recent, LookUps lookUps, SocketAccess access, ILogger log) : LocationSink(log)
 {
     private readonly RareWords _refused = new(line => log.LocationRequestDenied(line), TimeProvider.System);
+    private readonly RareWords _rejected = new(log.RegistrationRejected, TimeProvider.System);
 
     protected override string? Serve(FramedConnection connection, LocationMessage message)
     {
@@ -43,13 +44,19 @@ internal sealed class NodeSink(SharedTable table, LookUps lookUps, SocketAccess 
 
     private void Register(FramedConnection connection, RegisterPlace asked)
     {
+        bool isRenewal = table.Use((t, nowMs) => t.Own(asked.Place.Server, nowMs)) is not null;
         (Refusal? refusal, int grantedMs) = table.Use((t, nowMs) =>
             (t.Register(asked.Place, asked.LeaseMs, nowMs, out int granted), granted));
         if (refusal is not null)
         {
-            Log.RegistrationRejected(refusal.Text);
+            _rejected.Say(refusal.Text);
             Refuse(connection, asked.Reference, refusal);
             return;
+        }
+
+        if (!isRenewal)
+        {
+            recent.Changed();
         }
 
         Log.PlaceRegistered(

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 namespace Ccr.LocationServer;
 
 /// <summary>What one peer said: a place, nothing, or no answer at all, which is not the same.</summary>
-internal readonly record struct PeerAnswer(bool Answered, Place? Place)
+internal readonly record struct PeerAnswer(bool Answered, Place? Place, bool IsAway = false)
 {
     public static PeerAnswer Silent => default;
 }
@@ -54,8 +54,7 @@ internal sealed class Peer(NodeName node, string address, PeerDialer dialer, ILo
         string? wrong = LocationMessage.Decode(frame, out BerStatus status) switch
         {
             PlaceFound found => Answered(found.Reference, found.Place),
-            LocationRefused refused => Answered(
-                refused.Reference, null, knows: refused.Refusal.Code == RefusalCode.NoSuchServer),
+            LocationRefused refused => Answered(refused.Reference, null, refused.Refusal.Code),
             null => $"The frame is malformed ({status.Error} at byte {status.Position}).",
             _ => "This message is not a response to a lookup.",
         };
@@ -140,8 +139,8 @@ internal sealed class Peer(NodeName node, string address, PeerDialer dialer, ILo
         }
     }
 
-    /// <summary>A peer that refuses for a passing reason does not know yet: it is as if it were silent.</summary>
-    private string? Answered(long reference, Place? place, bool knows = true)
+    /// <summary>A peer that refuses for another reason than "unknown" or "away" counts as silent.</summary>
+    private string? Answered(long reference, Place? place, RefusalCode? refusal = null)
     {
         Question? question;
         lock (_lock)
@@ -159,7 +158,9 @@ internal sealed class Peer(NodeName node, string address, PeerDialer dialer, ILo
             return $"The response locates '{place.Server}' at '{place.Node}', which is not the responding node.";
         }
 
-        question.Answer.TrySetResult(new PeerAnswer(Answered: knows, place));
+        question.Answer.TrySetResult(new PeerAnswer(
+            Answered: refusal is null or RefusalCode.NoSuchServer or RefusalCode.ServerLost, place,
+            IsAway: refusal == RefusalCode.ServerLost));
         return null;
     }
 

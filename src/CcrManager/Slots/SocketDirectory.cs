@@ -14,7 +14,10 @@ internal sealed class SocketDirectory : IDisposable
     /// <summary>A younger directory may not be locked yet.</summary>
     private static readonly TimeSpan StaleAfter = TimeSpan.FromSeconds(10);
 
-    private static readonly string[] Contents = ["trace/trace.0", "trace/trace.1", "manager.sock", "location.sock"];
+    private static readonly string[] Contents =
+    [
+        "trace/trace.0", "trace/trace.1", "manager.sock", "location.sock", "location.servers", "location.servers.new",
+    ];
 
     private readonly FileStream? _lock;
 

@@ -163,7 +163,7 @@ public sealed class TwoNodesTests
         time.Advance(TimeSpan.FromMilliseconds(1));
 
         LocationMessage answer = await here.LookUpAsync("accounts", fresh: true);
-        Assert.Equal(RefusalCode.NoSuchServer, Assert.IsType<LocationRefused>(answer).Refusal.Code);
+        Assert.Equal(RefusalCode.ServerLost, Assert.IsType<LocationRefused>(answer).Refusal.Code);
     }
 
     /// <summary>Registrations live in memory alone, and a Client takes "no such Server" as final.</summary>
