@@ -21,7 +21,7 @@ public sealed class CcrRolledBackException : CcrException
 {
     internal CcrRolledBackException(CcrOutcome outcome, bool hasCause = true)
         : base(
-            $"The action was rolled back. {outcome.Refusal!.Text}",
+            $"The transaction was rolled back. {outcome.Refusal!.Text}",
             hasCause ? RefusalCauses.Of(outcome.Refusal) : null) => Outcome = outcome;
 
     /// <summary>The outcome, with its reason and any damage.</summary>

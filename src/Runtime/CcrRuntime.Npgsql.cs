@@ -50,8 +50,8 @@ public sealed partial class CcrRuntime
         return TransactionContext.Current is null
             ? OpenOutside(known, source)
             : throw new InvalidOperationException(
-                $"An NpgsqlConnection to {known.Name} joins an action only in a TransactionScope: create one around "
-                + "this work, or use CcrAmbient.EnterNothing() for work that commits on its own.");
+                $"An NpgsqlConnection to {known.Name} joins a transaction only in a TransactionScope: create one "
+                + "around this work, or use CcrAmbient.EnterNothing() for work that commits on its own.");
     }
 
     /// <summary>Ccr does not see the statements of this connection, so the server must reject a write.</summary>

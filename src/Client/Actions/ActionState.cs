@@ -109,7 +109,7 @@ internal sealed class ActionState(AtomicActionId id)
 
         if (_stage != Stage.Open)
         {
-            throw new InvalidOperationException($"The action {id} is closed: begin a new one for this request.");
+            throw new InvalidOperationException($"Transaction {id} is closed: begin a new one for this request.");
         }
     }
 
@@ -174,7 +174,7 @@ internal sealed class ActionState(AtomicActionId id)
 
             if (_stage != Stage.Open)
             {
-                throw new InvalidOperationException($"The action {id} is already closed.");
+                throw new InvalidOperationException($"Transaction {id} is already closed.");
             }
 
             Telemetry?.Closing();
@@ -193,7 +193,7 @@ internal sealed class ActionState(AtomicActionId id)
             if (_outcome is { IsCommitted: true } || (_outcome is not null && _stage == Stage.Ended))
             {
                 return !_outcome.IsCommitted ? _outcome : throw new InvalidOperationException(
-                    $"The action {id} is committed and cannot be rolled back.");
+                    $"Transaction {id} is committed and cannot be rolled back.");
             }
 
             if (_stage != Stage.Open)

@@ -31,7 +31,7 @@ public sealed class CcrClientInterceptor : Interceptor
         if (ServiceRequest.IsWithinAction)
         {
             throw new NotSupportedException(
-                $"A blocking call cannot join an atomic action: use {context.Method.Name}Async. "
+                $"A blocking call cannot join a transaction: use {context.Method.Name}Async. "
                 + ServiceRequest.OptOut);
         }
 

@@ -103,7 +103,7 @@ public sealed class CcrActionHandler(string server) : DelegatingHandler
         if (ServiceRequest.IsWithinAction)
         {
             throw new NotSupportedException(
-                $"A synchronous request cannot join an atomic action: use SendAsync. {ServiceRequest.OptOut}");
+                $"A synchronous request cannot join a transaction: use SendAsync. {ServiceRequest.OptOut}");
         }
 
         if (!IsRead(request))

@@ -46,7 +46,7 @@ internal sealed class OutgoingRequests(Func<Uri?, string?>? serviceOf) : IHttpMe
             return request.Headers.Contains(ServiceRequest.GrpcHeader) || !ServiceRequest.IsWithinAction
                 ? null
                 : throw new InvalidOperationException(
-                    $"This gRPC call to {name} would work outside the atomic action, and was not sent: add "
+                    $"This gRPC call to {name} would work outside the transaction, and was not sent: add "
                     + $"AddCcrInterceptor(\"{name}\") of the package Ccr.Grpc to its client. "
                     + ServiceRequest.OptOut);
         }

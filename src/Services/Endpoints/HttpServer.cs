@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Ccr.Client.Watching;
+using Ccr.Protocol;
 using Ccr.Transport;
 
 namespace Ccr.Services.Endpoints;
@@ -42,7 +43,8 @@ internal sealed class HttpServer : IAsyncDisposable
         catch (SocketException e)
         {
             Listener.Dispose();
-            throw new IOException($"Cannot listen for HTTP on {address}: {e.Message}. Check the setting Http.", e);
+            throw new IOException(
+                $"Cannot listen for HTTP on {address}: {Printable.Clause(e.Message)}. Check the setting Http.", e);
         }
     }
 

@@ -90,7 +90,7 @@ internal sealed class AccessRules
 
     private static string Words(Rights right) => right switch
     {
-        Rights.Begin => "begin atomic actions",
+        Rights.Begin => "begin transactions",
         Rights.Serve => "run Servers or register databases",
         Rights.Resolve => "resolve transactions manually",
         _ => "look",

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
+using Ccr.Protocol;
 
 namespace Ccr.Transport;
 
@@ -86,7 +87,7 @@ internal sealed class TlsAcceptor : IAsyncDisposable
         }
         catch (IOException e)
         {
-            _words.Say($"{who} was rejected: {e.Message}.");
+            _words.Say($"{who} was rejected: {Printable.Clause(e.Message)}.");
         }
         catch (OperationCanceledException) when (!_closing.IsCancellationRequested)
         {

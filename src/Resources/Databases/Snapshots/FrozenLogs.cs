@@ -181,7 +181,7 @@ internal sealed class FrozenLogs
             }
             catch (InvalidDataException e)
             {
-                throw SnapshotRequest.NotNow($"The log of {slot.Node} is damaged: {e.Message}.", e);
+                throw SnapshotRequest.NotNow($"The log of {slot.Node} is damaged: {Printable.Clause(e.Message)}.", e);
             }
         }
 

@@ -98,7 +98,7 @@ public static class XaActions
             TransactionContext.Root root => OfScopeAsync(root.Action.OpenAsync(database, options, cancellation)),
             TransactionContext.Subordinate request => request.Branch.OpenAsync(database, options, cancellation),
             _ => throw new InvalidOperationException(
-                $"No atomic action is entered here: enter one (CcrAmbient.Enter), or open {database.Name} "
+                $"No transaction is entered here: enter one (CcrAmbient.Enter), or open {database.Name} "
                 + "without one."),
         };
     }

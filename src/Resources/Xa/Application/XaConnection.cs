@@ -128,7 +128,7 @@ public class XaConnection : DbConnection, IStatementOwner
 
     /// <inheritdoc/>
     public override void ChangeDatabase(string databaseName) => throw new InvalidOperationException(
-        "The connection belongs to a branch of an atomic action, which cannot change its database.");
+        "The connection belongs to a branch of a transaction, which cannot change its database.");
 
     /// <summary>Does not end the branch.</summary>
     public override void Close()
@@ -152,7 +152,7 @@ public class XaConnection : DbConnection, IStatementOwner
         if (transaction is null || !transaction.Equals(own))
         {
             throw new InvalidOperationException(Scope is null
-                ? $"The connection to {_name} belongs to a branch of an atomic action, and cannot be "
+                ? $"The connection to {_name} belongs to a branch of a transaction, and cannot be "
                     + "enlisted in a transaction: open one within its scope (CcrTransactions.OpenAsync)."
                 : $"The connection to {_name} belongs to another transaction until that one ends: open one "
                     + "within the intended scope (CcrTransactions.OpenAsync).");

@@ -46,7 +46,7 @@ internal sealed class DeciderChoice(XaDatabase database) : IDeciderChoice
         if (WhyNot(action, changed) is { } why)
         {
             string names = string.Join(", ", changed.Select(one => one.Name).Order(StringComparer.Ordinal));
-            action.Client.Lines.InformOnce($"The manager's log decides about actions over {names}: {why}");
+            action.Client.Lines.InformOnce($"The manager's log decides about transactions over {names}: {why}");
         }
 
         if (Array.Find(changed, one => one.Choice.MayDecide) is { } able)

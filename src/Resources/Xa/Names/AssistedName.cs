@@ -43,7 +43,7 @@ public readonly record struct AssistedName(ulong LogHash, byte Decider, uint Epo
             || counter > Bits48 || action.Owner.Node != manager.Node)
         {
             throw new XaNameException(
-                $"The atomic action {action} has no name for assisted mode at {manager.Node}: only actions that this "
+                $"Transaction {action} has no name for assisted mode at {manager.Node}: only transactions that this "
                 + "node's manager numbered have one. Use managed mode for it.");
         }
 

@@ -49,8 +49,8 @@ public sealed record XaName(AtomicActionId Action, BranchId Branch, ManagerIdent
     {
         string gid = Gid();
         return gid.Length <= GidOctetsMax ? gid : throw new XaNameException(
-            $"The branch {Branch} of the atomic action {Action} cannot be named in PostgreSQL: its name would have "
-            + $"{gid.Length} bytes and {GidOctetsMax} are allowed. Give the action or the branch a shorter suffix.");
+            $"The branch {Branch} of the transaction {Action} cannot be named in PostgreSQL: its name would have "
+            + $"{gid.Length} bytes and {GidOctetsMax} are allowed. Give it or the branch a shorter suffix.");
     }
 
     /// <summary>The two parts of the name for XA PREPARE; formatID is <see cref="FormatId"/>.</summary>
@@ -61,8 +61,8 @@ public sealed record XaName(AtomicActionId Action, BranchId Branch, ManagerIdent
         if (gtrid.Length > XidPartOctetsMax)
         {
             throw new XaNameException(
-                $"The atomic action {Action} cannot be named in MySQL or MariaDB: its gtrid would have {gtrid.Length} "
-                + $"bytes and {XidPartOctetsMax} are allowed. Only an action with a shorter suffix can have a branch "
+                $"The transaction {Action} cannot be named in MySQL or MariaDB: its gtrid would have {gtrid.Length} "
+                + $"bytes and {XidPartOctetsMax} are allowed. Only one with a shorter suffix can have a branch "
                 + "there.");
         }
 

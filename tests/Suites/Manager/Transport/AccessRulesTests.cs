@@ -49,7 +49,7 @@ public sealed class AccessRulesTests
 
     [Theory]
     [InlineData(Rights.Look, "look at this node: the setting Access:Look of its services grants that.")]
-    [InlineData(Rights.Begin, "begin atomic actions at this node: the setting Access:Begin")]
+    [InlineData(Rights.Begin, "begin transactions at this node: the setting Access:Begin")]
     [InlineData(Rights.Serve, "run Servers or register databases at this node: the setting Access:Serve")]
     [InlineData(Rights.Resolve, "resolve transactions manually at this node: the setting Access:Resolve")]
     [InlineData(Rights.Own, "load a driver file into the manager")]

@@ -57,7 +57,7 @@ public sealed class NodeTests(Wine wine)
 
         Assert.Contains("committed", await AsUserAsync(0, osaka, "run \"tokyo.files:a write 1\""));
         await AsUserAsync(1, tokyo, "run --retries 0 \"osaka.files:a write 1\"");
-        await osaka.Process.SaysAsync("may not begin atomic actions");
+        await osaka.Process.SaysAsync("may not begin transactions");
 
         using TcpClient unknown = new(); // a process of Linux is nobody's for Windows
         await unknown.ConnectAsync(IPEndPoint.Parse(osaka.AsPeer[1].Split('=')[1]));
