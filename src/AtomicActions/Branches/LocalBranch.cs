@@ -207,7 +207,7 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
             case (BranchRefused refused, LocalState.CommittingOnePhase):
                 // It gave the branch up before the order reached it, so that nothing was decided there (SEM-5).
                 State = LocalState.Ended;
-                coordinator.OnePhaseDone(this, committed: false, refused.Refusal.Text);
+                coordinator.OnePhaseDone(this, Outcome.RolledBack, refused.Refusal);
                 break;
             case (Done done, LocalState.Committing or LocalState.RollingBack or LocalState.CommittingOnePhase):
                 Finished(done);
@@ -278,6 +278,9 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
         }
     }
 
+    /// <summary>Its Server has decided it alone, and reports damage after a lost connection.</summary>
+    internal void FoundDamaged(Done done) => Finished(done);
+
     /// <summary>The wait for the answer to Rollback is over: presumed. A later one may tell of damage.</summary>
     internal virtual void PresumeRolledBack()
     {
@@ -325,6 +328,13 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
         },
         $"Server {done.Server}: {done.Text}");
 
+    /// <summary>
+    /// The outcome of a one-phase commit that was not rolled back. A mixed one has committed with damage, as in two
+    /// phases. After a hazard nobody knows it, because no manager has decided (SEM-5).
+    /// </summary>
+    internal static Outcome OutcomeOfCommit(Done done) =>
+        done.Outcome is DoneOutcome.Committed or DoneOutcome.Mix ? Outcome.Committed : Outcome.InDoubt;
+
     internal static string NameOf(BranchMessage message) => message switch
     {
         Done done => done.Outcome == DoneOutcome.Committed ? "DoneCommit" : $"Done({done.Outcome})",
@@ -339,7 +349,7 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
         State = LocalState.Ended;
         if (was == LocalState.CommittingOnePhase)
         {
-            coordinator.OnePhaseDone(this, done.Outcome == DoneOutcome.Committed, done.Text);
+            DecidedAlone(done);
             return;
         }
 
@@ -353,6 +363,24 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
         }
 
         coordinator.Settled();
+    }
+
+    private void DecidedAlone(Done done)
+    {
+        if (done.Outcome == DoneOutcome.RolledBack)
+        {
+            coordinator.OnePhaseDone(this, Outcome.RolledBack,
+                new Refusal(RefusalCode.Resource, done.Text.Length > 0 ? done.Text : $"Server {Server} rolled back."));
+            return;
+        }
+
+        if (done.Outcome != DoneOutcome.Committed)
+        {
+            ReportedDamage = true;
+            coordinator.Damaged(DamageOf(lane.Self.Node, done));
+        }
+
+        coordinator.OnePhaseDone(this, OutcomeOfCommit(done), null);
     }
 
     private void Placed(ServerPlace place)

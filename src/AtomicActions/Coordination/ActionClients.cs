@@ -179,6 +179,25 @@ internal sealed class ActionClients(Lane lane, Coordinator coordinator)
         }
     }
 
+    /// <summary>
+    /// A one-phase commit has ended with a hazard. Clients of all releases take this refusal for an unknown outcome.
+    /// </summary>
+    internal void TellUnknown(long after)
+    {
+        var why = new Refusal(RefusalCode.OutcomeForgotten,
+            $"The outcome of {coordinator.Action} is unknown: it may have committed. That is recorded as heuristic "
+            + $"damage. {coordinator.Damages[0].Text}");
+        foreach ((SessionId session, _, long reference) in _waiters)
+        {
+            lane.Reply(coordinator.Action, session, new RequestRefused(reference, why), after);
+        }
+
+        if (Opener is { } opener)
+        {
+            lane.Clients.Disown(opener, coordinator.Action);
+        }
+    }
+
     /// <summary>An owner was told already, when the rollback began: who asks after that is told at once.</summary>
     private bool AnsweredRolledBack(SessionId session, long reference)
     {

@@ -89,11 +89,26 @@ internal sealed class ActionCompletion(Lane lane, Coordinator coordinator, Actio
         up.RolledBack();
     }
 
+    /// <summary>Called when the one Server has ended the action in one phase (SEM-5).</summary>
+    internal void DecidedAlone(Outcome outcome, LocalBranch branch)
+    {
+        if (outcome == Outcome.InDoubt)
+        {
+            lane.Ended.MarkUnknown(coordinator.Action);
+            coordinator.Clients.TellUnknown(records.NoteDamage(outcome, reported: true));
+            return;
+        }
+
+        // With damage, the record keeps the outcome in place of the Server.
+        long damage = records.NoteDamage(outcome, reported: true);
+        AtRoot(outcome, damage, branch.ReportedDamage ? null : branch);
+    }
+
     /// <summary>Notifies the Client at the root, and keeps the outcome for its later queries (SEM-1).</summary>
     /// <param name="outcome">The action's outcome.</param>
     /// <param name="after">The log position that the response waits for.</param>
     /// <param name="decidedAlone">The one Server that decided, or null if this node decided.</param>
-    internal void AtRoot(Outcome outcome, long after, LocalBranch? decidedAlone = null)
+    private void AtRoot(Outcome outcome, long after, LocalBranch? decidedAlone = null)
     {
         bool isCommitted = outcome == Outcome.Committed;
         coordinator.Clients.TellEnded(new EndedAction(

@@ -347,16 +347,12 @@ internal sealed class Coordinator : IDeadlineOwner
     /// <summary>An operator decided for it; the record of that is at this position.</summary>
     internal void DecidedByHand(long at) => DecidedAt = at;
 
-    /// <summary>The one Server of a one-phase action has decided.</summary>
-    internal void OnePhaseDone(LocalBranch branch, bool committed, string text)
+    /// <summary>The one Server of a one-phase action has ended it. In doubt means a hazard.</summary>
+    internal void OnePhaseDone(LocalBranch branch, Outcome outcome, Refusal? why)
     {
-        Phase = committed ? ActionPhase.Committing : ActionPhase.RollingBack;
-        if (!committed)
-        {
-            Why ??= new Refusal(RefusalCode.Resource, text.Length > 0 ? text : $"Server {branch.Server} rolled back.");
-        }
-
-        _end.AtRoot(committed ? Outcome.Committed : Outcome.RolledBack, 0, branch);
+        Phase = outcome == Outcome.RolledBack ? ActionPhase.RollingBack : ActionPhase.Committing;
+        Why ??= why;
+        _end.DecidedAlone(outcome, branch);
         Retire();
     }
 

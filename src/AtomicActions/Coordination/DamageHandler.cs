@@ -84,7 +84,7 @@ internal sealed class DamageHandler(Lane lane)
     /// <summary>
     /// Records damage of an action that has ended, and ignores a duplicate. Returns the log position to wait for.
     /// </summary>
-    internal long Reported(Damage damage, AtomicActionId action)
+    internal long Reported(Damage damage, AtomicActionId action, Outcome outcome = Outcome.RolledBack)
     {
         LogDamage? known = Find(action, null);
         bool counted = _cases.Exists(c => c.Record.Action.Equals(action) && c.Record.Damages.Any(d =>
@@ -96,7 +96,7 @@ internal sealed class DamageHandler(Lane lane)
         }
 
         Damage[] damages = [.. known?.Damages ?? [], fitting];
-        return Note(new LogDamage(action, null, null, known?.Outcome ?? Outcome.RolledBack, damages, Reported: true));
+        return Note(new LogDamage(action, null, null, known?.Outcome ?? outcome, damages, Reported: true));
     }
 
     /// <summary>The superior's manager has acknowledged the damage, so the report is not repeated.</summary>

@@ -110,6 +110,12 @@ internal sealed class EndedActions(Lane lane)
         return lane.Append(new LogCommit(action, null, null, [], []), forced: true);
     }
 
+    /// <summary>
+    /// Nobody knows the outcome. The horizon passes the action, so that no rollback is presumed for it, not even after
+    /// an operator has forgotten its damage (SEM-1).
+    /// </summary>
+    internal void MarkUnknown(AtomicActionId action) => MoveHorizon(action, forced: true);
+
     /// <summary>Drops what is past retention or over the count.</summary>
     internal void DropOld()
     {
@@ -140,13 +146,18 @@ internal sealed class EndedActions(Lane lane)
     /// <summary>A rolled-back outcome may be dropped freely: without a record the answer is the same.</summary>
     private void MoveHorizon(EndedAction dropped)
     {
-        if (dropped.Outcome == Outcome.Committed
-            && dropped.Action.Suffix.TryGetCounter(out uint epoch, out ulong counter)
-            && (epoch, counter).CompareTo(Horizon) > 0)
+        if (dropped.Outcome == Outcome.Committed)
+        {
+            MoveHorizon(dropped.Action, forced: dropped.OnePhase is not null || dropped.Found is not null);
+        }
+    }
+
+    private void MoveHorizon(AtomicActionId action, bool forced)
+    {
+        if (action.Suffix.TryGetCounter(out uint epoch, out ulong counter) && (epoch, counter).CompareTo(Horizon) > 0)
         {
             Horizon = (epoch, counter);
-            bool awaited = dropped.OnePhase is not null || dropped.Found is not null;
-            _horizonAt = lane.Append(new OutcomeHorizon(epoch, (long)counter), forced: awaited);
+            _horizonAt = lane.Append(new OutcomeHorizon(epoch, (long)counter), forced);
         }
     }
 

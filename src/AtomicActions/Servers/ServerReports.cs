@@ -68,6 +68,9 @@ internal sealed class ServerReports(Lane lane)
             case ReportAnswer.NotMine:
                 Order(server, new NotMine(server.Server, found.Action, found.Branch));
                 break;
+            case ReportAnswer.Tell when DamageOf(server, found) is { } done:
+                branch!.FoundDamaged(done);
+                break;
             case ReportAnswer.Tell:
                 branch!.Found(found.State, server);
                 break;
@@ -76,6 +79,9 @@ internal sealed class ServerReports(Lane lane)
                 break;
             case ReportAnswer.RollBack:
                 RollBack(server, found);
+                break;
+            case ReportAnswer.Keep when DamageOf(server, found) is { } done && HasEndedHere(found.Action):
+                KeepDamage(server, done);
                 break;
             case ReportAnswer.Keep:
                 Keep(server, found);
@@ -127,6 +133,36 @@ internal sealed class ServerReports(Lane lane)
                 Found = new FoundOutcome(server.Server, found.Branch),
             });
         }
+    }
+
+    /// <summary>The answer to a one-phase commit with damage, which the lost connection did not deliver.</summary>
+    private static Done? DamageOf(LocalServer server, FoundBranch found) =>
+        found is { State: not FoundState.Ready, Damage: { } kind }
+            ? new Done(server.Server, found.Action, found.Branch,
+                kind == DamageKind.Mix ? DoneOutcome.Mix : DoneOutcome.Hazard, found.DamageText)
+            : null;
+
+    /// <summary>A damage record replaces the action's other records, which a live action still needs.</summary>
+    private bool HasEndedHere(AtomicActionId action) =>
+        action.Owner.Equals(lane.SelfTitle) && lane.Actions.Root(action) is null;
+
+    /// <summary>Records the damage of a one-phase commit of an earlier start (SEM-4, SEM-5).</summary>
+    private void KeepDamage(LocalServer server, Done done)
+    {
+        Outcome outcome = LocalBranch.OutcomeOfCommit(done);
+        if (outcome == Outcome.InDoubt)
+        {
+            lane.Ended.MarkUnknown(done.Action);
+        }
+
+        lane.Damages.Reported(LocalBranch.DamageOf(lane.Self.Node, done), done.Action, outcome);
+        if (lane.Ended.Find(done.Action) is null
+            && lane.Damages.Find(done.Action, null) is { Outcome: Outcome.Committed } record)
+        {
+            lane.Ended.Keep(new EndedAction(done.Action, Outcome.Committed, record.Damages, null, false, null));
+        }
+
+        Order(server, new ForgetBranch(done.Server, done.Action, done.Branch));
     }
 
     private void Order(LocalServer server, BranchMessage order)

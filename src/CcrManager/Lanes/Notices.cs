@@ -37,8 +37,14 @@ internal sealed class Notices(ILogger logger, TimeProvider time)
                 break;
             case LogDamage damage:
                 string action = Printable.Of(damage.Action.ToString());
+                string outcome = damage.Outcome switch
+                {
+                    Outcome.Committed => "is committed",
+                    Outcome.InDoubt => "may have committed",
+                    _ => "is rolled back",
+                };
                 NoticeLog.Damage(
-                    logger, action, damage.Outcome == Outcome.Committed ? "is committed" : "is rolled back",
+                    logger, action, outcome,
                     Printable.Of(string.Join(' ', damage.Damages.Take(3).Select(d => $"At {d.Node}: {d.Text}"))),
                     action);
                 break;

@@ -84,7 +84,7 @@ internal sealed class BranchOrders(
         if (slot.Stage == BranchStage.Ready && !MayEnd(session.Identity, context.Manager))
         {
             Refusal notYours = new(RefusalCode.NotMine,
-                $"{options.Name} promised {context} to {context.Manager}; {session.Identity} cannot end it (SEM-3).");
+                $"{options.Name} prepared {context} for {context.Manager}; {session.Identity} cannot end it (SEM-3).");
             options.Log?.Invoke(notYours.Text);
             Answer(session, new BranchRefused(options.Name, context.Action, context.Branch, notYours));
             return;
@@ -179,7 +179,7 @@ internal sealed class BranchOrders(
     private async ValueTask<BranchEnd?> RolledBackAsync(BranchSlot slot, string why)
     {
         BranchEnd? end = await RollbackAsync(slot).ConfigureAwait(false);
-        return end is null ? null : new BranchEnd(end.Outcome, why);
+        return end is null ? null : new BranchEnd(end.Outcome, $"{why} {end.Text}".TrimEnd());
     }
 
     private ValueTask<BranchEnd?> RollbackAsync(BranchSlot slot)

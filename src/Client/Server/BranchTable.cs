@@ -77,6 +77,11 @@ internal sealed class BranchTable
         }
 
         slot.Stage = found.State == FoundState.Ready ? BranchStage.Ready : BranchStage.Decided;
-        slot.End = found.State == FoundState.Committed ? BranchEnd.Committed : BranchEnd.RolledBack;
+        slot.End = found.Damage switch
+        {
+            DamageKind.Mix => BranchEnd.Mix(found.DamageText),
+            DamageKind.Hazard => BranchEnd.Hazard(found.DamageText),
+            _ => found.State == FoundState.Committed ? BranchEnd.Committed : BranchEnd.RolledBack,
+        };
     }
 }

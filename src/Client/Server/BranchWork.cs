@@ -63,7 +63,7 @@ internal sealed class BranchWork : IBranchOwner
             _table.AddFound(branch, this);
         }
 
-        return found;
+        return FoundDamage.AddTo(found, _table.All);
     }
 
     /// <summary>Takes an order, on the receiving thread.</summary>

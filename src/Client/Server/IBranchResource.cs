@@ -37,6 +37,8 @@ public interface IBranchResource
     /// <summary>
     /// Commits the only branch of a transaction in one phase. Keep the outcome durably until <see cref="ForgetAsync"/>,
     /// and return it if the call is repeated. If the branch cannot commit, roll it back and give the reason.
+    /// <see cref="BranchEnd.Mix"/> and <see cref="BranchEnd.Hazard"/> are recorded as damage. After a restart, report
+    /// them in <see cref="FoundBranch.Damage"/>.
     /// </summary>
     ValueTask<BranchEnd> CommitOnePhaseAsync(BranchContext branch, CancellationToken cancellation);
 

@@ -55,6 +55,9 @@ public sealed class SimulationCounters
     /// <summary>Heuristic decisions.</summary>
     public long Heuristics { get; set; }
 
+    /// <summary>One-phase commits that ended with damage.</summary>
+    public long OnePhaseDamages { get; set; }
+
     /// <summary>Servers that lost their data.</summary>
     public long Wipes { get; set; }
 

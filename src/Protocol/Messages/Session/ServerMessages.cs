@@ -69,6 +69,14 @@ public sealed record Found(string Server, IReadOnlyList<FoundBranch> Branches, b
 public sealed record FoundBranch(AtomicActionId Action, BranchId Branch, ManagerIdentity Promised, FoundState State)
     : IBerValue
 {
+    /// <summary>
+    /// Set if a one-phase commit has ended with damage. <see cref="State"/> is then <see cref="FoundState.Committed"/>.
+    /// </summary>
+    public DamageKind? Damage { get; init; }
+
+    /// <summary>Describes <see cref="Damage"/> for the operator.</summary>
+    public string DamageText { get; init; } = "";
+
     /// <inheritdoc/>
     public void Write(BerWriter writer, int tag)
     {
@@ -77,6 +85,14 @@ public sealed record FoundBranch(AtomicActionId Action, BranchId Branch, Manager
         writer.WriteBranch(C1, Branch);
         writer.WriteIdentity(C2, Promised);
         writer.WriteEnumerated(C3, (int)State);
+        if (Damage is { } kind)
+        {
+            int damage = writer.Begin(C4);
+            writer.WriteEnumerated(C0, (int)kind);
+            writer.WriteClipped(C1, DamageText);
+            writer.End(damage);
+        }
+
         writer.End(mark);
     }
 
@@ -86,6 +102,17 @@ public sealed record FoundBranch(AtomicActionId Action, BranchId Branch, Manager
         FoundBranch value = new(
             inner.ReadAction(C0), inner.ReadBranch(C1), inner.ReadIdentity(C2),
             (FoundState)inner.ReadEnum(C3, (int)FoundState.RolledBack));
+        if (inner.NextIs(C4))
+        {
+            BerReader damage = inner.Enter(C4);
+            value = value with
+            {
+                Damage = (DamageKind)damage.ReadEnum(C0, (int)DamageKind.Hazard),
+                DamageText = damage.ReadText(C1),
+            };
+            damage.End();
+        }
+
         inner.End();
         return value;
     }

@@ -40,6 +40,9 @@ internal sealed class FakeServer(Node node, string name)
     public Dictionary<(AtomicActionId Action, BranchId Branch), (bool Committed, ManagerIdentity Promised)> Kept
     { get; } = [];
 
+    /// <summary>The damage that its one-phase commits end with.</summary>
+    public DamageKind? OnePhaseDamage { get; set; }
+
     public List<BranchMessage> Orders { get; } = [];
 
     /// <summary>What it was told of Servers that it asked for.</summary>
@@ -79,7 +82,11 @@ internal sealed class FakeServer(Node node, string name)
         [
             .. Prepared.Select(p => new FoundBranch(p.Key.Action, p.Key.Branch, p.Value, FoundState.Ready)),
             .. Kept.Select(k => new FoundBranch(k.Key.Action, k.Key.Branch, k.Value.Promised,
-                k.Value.Committed ? FoundState.Committed : FoundState.RolledBack)),
+                k.Value.Committed ? FoundState.Committed : FoundState.RolledBack)
+            {
+                Damage = OnePhaseDamage,
+                DamageText = OnePhaseDamage is null ? "" : CommitText,
+            }),
         ];
         _found = found;
         if (!ReportsLate)
@@ -185,6 +192,13 @@ internal sealed class FakeServer(Node node, string name)
         bool committed = _begun.Remove(key) && Vote(key.Action) is not false;
         Finish(true, key, committed);
         Kept[key] = (committed, Node.Self);
+        if (OnePhaseDamage is { } kind)
+        {
+            return new Done(
+                Name, key.Action, key.Branch,
+                kind == DamageKind.Mix ? DoneOutcome.Mix : DoneOutcome.Hazard, CommitText);
+        }
+
         return committed
             ? new Done(Name, key.Action, key.Branch, DoneOutcome.Committed, "")
             : new Done(Name, key.Action, key.Branch, DoneOutcome.RolledBack, "not enough money");

@@ -287,6 +287,27 @@ public sealed class ServerTests
     }
 
     [Fact]
+    public async Task Damage_of_one_phase_is_reported_again_after_a_lost_session()
+    {
+        _resource.OnOnePhase = _ => new(BranchEnd.Mix(new string('x', 5_000)));
+        await using FakeManager manager = new();
+        await using CcrServer server = Start(manager);
+        FakeSession session = await RegisteredAsync(manager);
+        await BeginAsync(session, One);
+        session.Say(new CommitOnePhase(Name, Action, One));
+        await session.ExpectAsync<Done>();
+        _resource.Kept.Add(new FoundBranch(Action, One, manager.Identity, FoundState.Committed));
+        session.Close();
+
+        FakeSession again = await manager.AcceptAsync();
+        again.Say(new Registered((await again.ExpectAsync<Register>()).Reference, manager.Identity));
+
+        FoundBranch found = Assert.Single((await again.ExpectAsync<Found>()).Branches);
+        Assert.Equal(DamageKind.Mix, found.Damage);
+        Assert.InRange(found.DamageText.Length, 100, 600);
+    }
+
+    [Fact]
     public async Task An_outcome_of_one_phase_found_after_a_restart_is_told_again()
     {
         _resource.Kept.Add(new FoundBranch(Action, One, Names.Manager("tokyo", 1, 2), FoundState.RolledBack));

@@ -18,6 +18,9 @@ internal sealed record Mutant(int Number, string[] Rules, string Defines, string
     /// <summary>Those of release.pml.</summary>
     public static IReadOnlyList<Mutant> Release { get; } = ReadList("release-mutants.txt");
 
+    /// <summary>Those of one-phase.pml.</summary>
+    public static IReadOnlyList<Mutant> OnePhase { get; } = ReadList("one-phase-mutants.txt");
+
     /// <summary>Those of fence.pml.</summary>
     public static IReadOnlyList<Mutant> Fence { get; } = ReadList("fence-mutants.txt");
 

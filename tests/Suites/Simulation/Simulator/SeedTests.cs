@@ -54,5 +54,6 @@ public sealed class SeedTests
         Assert.True(totals.Failures.Count == 0, string.Join('\n', totals.Failures.Select(f => $"{f.Key}: {f.Value}")));
         Assert.True(totals.Counters.Committed > (long)(last - first), "hardly anything was committed");
         Assert.True(totals.Counters.MachineCrashes > 0 && totals.Counters.Partitions > 0, "no faults were put in");
+        Assert.True(totals.Counters.OnePhaseDamages > 0, "no one-phase commit was damaged");
     }
 }

@@ -31,7 +31,12 @@ internal sealed class FinalChecks(SimWorld world)
     {
         foreach ((AtomicActionId action, ActionTruth truth) in world.Truth.Actions)
         {
-            if (truth.Tainted is not null)
+            if (truth.OnePhaseDamage is { } kind)
+            {
+                ToldOfDamage(action, truth.Client, kind);
+            }
+
+            if (truth.Tainted is not null || truth.OnePhaseDamage is not null)
             {
                 Damage(action, truth);
                 continue;
@@ -137,6 +142,17 @@ internal sealed class FinalChecks(SimWorld world)
         {
             throw new SimulationException(
                 $"I10: a Server of {truth.Damages[0].Node} did damage to {action}, and no log ever named it.");
+        }
+    }
+
+    // A damaged one-phase commit is no rollback, and a hazard is no commit either (SEM-5).
+    private static void ToldOfDamage(AtomicActionId action, SimClient? client, DamageKind kind)
+    {
+        if (client?.Told == Simulation.Told.RolledBack
+            || (client?.Told == Simulation.Told.Committed && kind == DamageKind.Hazard))
+        {
+            throw new SimulationException(
+                $"I9: {client.Name} was told that {action} is {client.Told}; its Server reported a {kind}.");
         }
     }
 

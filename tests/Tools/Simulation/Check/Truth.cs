@@ -1,4 +1,5 @@
 using Ccr.Invariants;
+using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
 namespace Ccr.Simulation;
@@ -27,6 +28,9 @@ internal sealed class ActionTruth
 
     /// <summary>Somebody decided by hand, or a Server lost its data: its branches need not agree.</summary>
     internal string? Tainted { get; set; }
+
+    /// <summary>Its one Server has reported this damage of its one-phase commit.</summary>
+    internal DamageKind? OnePhaseDamage { get; set; }
 
     /// <summary>A log says that there was damage.</summary>
     internal string? DamageRecorded { get; set; }
@@ -94,6 +98,13 @@ internal sealed class Truth(SimWorld world)
     internal void Damaged(ServerPlaceOf place, BranchOf branch) =>
         Of(branch.Action).Damages.Add((place, branch.Branch, place.Node.Name));
 
+    internal void DamagedInOnePhase(ServerPlaceOf place, BranchOf branch, DamageKind kind)
+    {
+        Of(branch.Action).OnePhaseDamage = kind;
+        Damaged(place, branch);
+        world.Counters.OnePhaseDamages++;
+    }
+
     internal void Wiped(ServerPlaceOf place)
     {
         foreach ((BranchOf branch, Promise promise) in place.State.Promised)
@@ -110,8 +121,9 @@ internal sealed class Truth(SimWorld world)
 
         // Until its manager has said "forget", damage need be on record nowhere but at the Server, whose data are gone
         // (I10, SEM-4). What it had been told to forget by then a log has to name.
-        foreach (BranchOf branch in place.State.ByHand.Keys)
+        foreach (BranchOf branch in place.State.ByHand.Keys.Concat(place.State.Kept.Keys))
         {
+            Of(branch.Action).OnePhaseDamage = null;
             Of(branch.Action).Damages.RemoveAll(d =>
                 ReferenceEquals(d.Place, place) && d.Branch.Equals(branch.Branch));
         }

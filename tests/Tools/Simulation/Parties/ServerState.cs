@@ -1,3 +1,4 @@
+using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
 namespace Ccr.Simulation;
@@ -37,7 +38,7 @@ internal sealed class ServerState
     internal Dictionary<BranchOf, Promise> Promised { get; } = [];
 
     /// <summary>One-phase outcomes that the manager has not let go (SEM-5).</summary>
-    internal Dictionary<BranchOf, (bool Committed, ManagerIdentity Manager)> Kept { get; } = [];
+    internal Dictionary<BranchOf, (bool Committed, ManagerIdentity Manager, DamageKind? Damage)> Kept { get; } = [];
 
     /// <summary>What was decided by hand, until the manager has noted the damage.</summary>
     internal Dictionary<BranchOf, (bool Committed, ManagerIdentity Manager)> ByHand { get; } = [];

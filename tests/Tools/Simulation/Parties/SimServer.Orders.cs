@@ -187,18 +187,39 @@ internal sealed partial class SimServer
                 bool begun = _begun.Remove(branch, out List<Effect>? effects);
                 bool committed = begun && IsCovered(effects!)
                     && !_chance.Chance(World.Plan.Knobs.RefuseVoteChance);
-                State.Kept[branch] = (committed, manager);
+                DamageKind? damage = begun ? DrawDamage(branch, committed) : null;
+                State.Kept[branch] = (committed, manager, damage);
                 if (begun)
                 {
                     World.Truth.Promised(_place, branch, effects!);
                     Finish(branch, effects!, committed, EndCause.OnePhase);
                 }
 
-                answer = new Done(
-                    Name, branch.Action, branch.Branch,
-                    committed ? DoneOutcome.Committed : DoneOutcome.RolledBack, committed ? "" : "not enough money");
+                (DoneOutcome outcome, string text) = damage switch
+                {
+                    DamageKind.Mix => (DoneOutcome.Mix, "a part is not written"),
+                    DamageKind.Hazard => (DoneOutcome.Hazard, "the disk gave no answer"),
+                    _ => committed ? (DoneOutcome.Committed, "") : (DoneOutcome.RolledBack, "not enough money"),
+                };
+                answer = new Done(Name, branch.Action, branch.Branch, outcome, text);
             },
             () => Send(answer!));
+    }
+
+    /// <summary>Draws from a stream of the action, so that it shifts no other draw of a seed.</summary>
+    private DamageKind? DrawDamage(BranchOf branch, bool committed)
+    {
+        const double Chance = 0.15;
+        Prng chance = new(
+            World.Plan.Seed, branch.Action.Suffix.TryGetCounter(out uint epoch, out ulong count) ? count + epoch : 0);
+        if (!chance.Chance(Chance))
+        {
+            return null;
+        }
+
+        DamageKind kind = committed && chance.Chance(0.5) ? DamageKind.Mix : DamageKind.Hazard;
+        World.Truth.DamagedInOnePhase(_place, branch, kind);
+        return kind;
     }
 
     private void Finish(

@@ -139,7 +139,10 @@ internal sealed partial class SimServer : SessionUser
             new FoundBranch(p.Key.Action, p.Key.Branch, p.Value.Manager, FoundState.Ready)),
         .. State.Kept.Select(p => new FoundBranch(
             p.Key.Action, p.Key.Branch, p.Value.Manager,
-            p.Value.Committed ? FoundState.Committed : FoundState.RolledBack)),
+            p.Value.Committed || p.Value.Damage is not null ? FoundState.Committed : FoundState.RolledBack)
+        {
+            Damage = p.Value.Damage,
+        }),
     ];
 
     private void Renew()
