@@ -50,6 +50,9 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
     /// <summary>The session in which it was begun; another one has to report what it found of it.</summary>
     internal SessionId? BegunIn { get; private set; }
 
+    /// <summary>Set while it is in doubt and its Server is declared gone: a commit will then be a hazard.</summary>
+    internal string? WhyGone { get; set; }
+
     /// <summary>True while the Server has a vote to give.</summary>
     internal bool VotePending => State == LocalState.Preparing;
 
@@ -128,6 +131,11 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
         State = LocalState.Committing;
         IsToCommit = true;
         Order(new Commit(Server, coordinator.Action, Id, Note), after);
+        if (WhyGone is { } why)
+        {
+            State = LocalState.Ended; // the coordinator looks for its end after all orders
+            coordinator.Damaged(DamageOf(lane.Self.Node, HazardOf(why)));
+        }
     }
 
     internal void Rollback(long after = 0)
@@ -278,6 +286,28 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
         }
     }
 
+    /// <summary>An operator has declared its Server gone. One that is back meanwhile answers for itself.</summary>
+    internal void Gone(string why)
+    {
+        if (At is not null)
+        {
+            return;
+        }
+
+        if (State is LocalState.Committing or LocalState.CommittingOnePhase)
+        {
+            Finished(HazardOf(why));
+        }
+        else if (State == LocalState.Ready && coordinator.IsUndecided)
+        {
+            coordinator.Failed(new Refusal(RefusalCode.ServerLost, $"Server {Server} is lost: {why}"));
+        }
+        else if (State == LocalState.Ready)
+        {
+            WhyGone = why;
+        }
+    }
+
     /// <summary>Its Server has decided it alone, and reports damage after a lost connection.</summary>
     internal void FoundDamaged(Done done) => Finished(done);
 
@@ -342,6 +372,9 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
         BranchRefused refused => $"Refused({refused.Refusal.Code})",
         _ => message.GetType().Name,
     };
+
+    private Done HazardOf(string why) =>
+        new(Server, coordinator.Action, Id, DoneOutcome.Hazard, $"It has not confirmed its commit, and {why}");
 
     private void Finished(Done done)
     {

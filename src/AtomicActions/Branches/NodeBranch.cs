@@ -39,6 +39,9 @@ internal abstract class NodeBranch : IAssociationUser, IDeadlineOwner
     /// <summary>It waits between two tries of recovery.</summary>
     internal bool WaitsToRetry => IsToRecover && Lane.Deadlines.IsSet(this, DeadlineKind.RecoverRetry);
 
+    /// <summary>The other node was declared gone, and recovery has ended without it.</summary>
+    internal bool IsAbandoned { get; private set; }
+
     private protected Lane Lane { get; }
 
     private protected Coordinator Coordinator { get; }
@@ -86,6 +89,20 @@ internal abstract class NodeBranch : IAssociationUser, IDeadlineOwner
             Lane.Deadlines.Clear(this, DeadlineKind.RecoverRetry);
             Acquire();
         }
+    }
+
+    /// <summary>Ends recovery for good. False if the other node is in reach, or is not waited for.</summary>
+    internal bool TryAbandon()
+    {
+        if (!IsToRecover)
+        {
+            return false;
+        }
+
+        IsAbandoned = true;
+        Lane.Deadlines.Clear(this, DeadlineKind.RecoverRetry);
+        Lane.Associations.Forgo(Node, this);
+        return true;
     }
 
     public bool IsForAnother(Association association, Apdu apdu)

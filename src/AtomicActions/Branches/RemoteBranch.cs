@@ -13,6 +13,9 @@ internal sealed class RemoteBranch : NodeBranch
     private readonly AskedServers _asked;
     private bool _isAskedForVisible;
 
+    // Set while the branch is in doubt and its node is declared gone: a commit will then be a hazard.
+    private string? _whyGone;
+
     internal RemoteBranch(
         Lane lane,
         Coordinator coordinator,
@@ -35,7 +38,7 @@ internal sealed class RemoteBranch : NodeBranch
     internal bool VotePending => State is SuperiorState.SP or SuperiorState.SA;
 
     /// <summary>True when nothing is owed either way. A waiting no-change subordinate is told and ends.</summary>
-    internal bool Settled => State is SuperiorState.I or SuperiorState.SN;
+    internal bool Settled => State is SuperiorState.I or SuperiorState.SN || IsAbandoned;
 
     /// <summary>The subordinate has said that it has committed. Its confirmation may still be missing.</summary>
     internal bool IsVisible { get; private set; }
@@ -43,7 +46,7 @@ internal sealed class RemoteBranch : NodeBranch
     /// <summary>One more Server may be added to this branch.</summary>
     internal bool CanExtend => State is SuperiorState.I0 or SuperiorState.SA;
 
-    private protected override bool IsToRecover => State == SuperiorState.DC;
+    private protected override bool IsToRecover => State == SuperiorState.DC && !IsAbandoned;
 
     private protected override bool IsAsking => State == SuperiorState.SV;
 
@@ -88,9 +91,26 @@ internal sealed class RemoteBranch : NodeBranch
         }
 
         Apply(SuperiorEvent.CommitReq);
-        if (State == SuperiorState.DC)
+        if (State == SuperiorState.DC && !(_whyGone is { } why && TryEndAsHazard(why)))
         {
             Retry(0);
+        }
+    }
+
+    /// <summary>An operator has declared its node gone.</summary>
+    internal void Gone(string why)
+    {
+        if (State == SuperiorState.DR && Coordinator.IsUndecided)
+        {
+            Coordinator.Failed(new Refusal(RefusalCode.NodeUnreachable, $"Node {Node} is lost: {why}"));
+        }
+        else if (State == SuperiorState.DR)
+        {
+            _whyGone = why;
+        }
+        else if (TryEndAsHazard(why))
+        {
+            Coordinator.Settled();
         }
     }
 
@@ -120,6 +140,7 @@ internal sealed class RemoteBranch : NodeBranch
     /// <summary>The subordinate asks: C-RECOVER-RI(ready), on an association of either side.</summary>
     internal void RecoverReady(Association association)
     {
+        _whyGone = null;
         if (State is not (SuperiorState.I or SuperiorState.DR or SuperiorState.DC or SuperiorState.SV
             or SuperiorState.I0))
         {
@@ -322,6 +343,19 @@ internal sealed class RemoteBranch : NodeBranch
             // After a loss this is one wait more than the subordinate's: it asks first, and the two do not cross.
             RetryLater(answered: true);
         }
+    }
+
+    private bool TryEndAsHazard(string why)
+    {
+        if (!TryAbandon())
+        {
+            return false;
+        }
+
+        Coordinator.Damaged(new Damage(
+            Node, Id, DamageKind.Hazard, DamageTaken.Unknown,
+            $"Node {Node} has not confirmed its commit, and {why}"));
+        return true;
     }
 
     private BeginRi Begins()

@@ -43,7 +43,7 @@ internal sealed class Upward : NodeBranch
 
     internal bool NochangeAllowed => Association?.NochangeOffered ?? false;
 
-    private protected override bool IsToRecover => State == SubordinateState.DU;
+    private protected override bool IsToRecover => State == SubordinateState.DU && !IsAbandoned;
 
     private protected override bool IsAsking => State == SubordinateState.UV;
 

@@ -344,6 +344,17 @@ internal sealed class Coordinator : IDeadlineOwner
         }
     }
 
+    /// <summary>The superior is declared gone. A manual decision is final then, and may differ from its own.</summary>
+    internal void SuperiorGone(string why)
+    {
+        if (Phase == ActionPhase.Ready && ByHand.Taken is { } taken && Up!.TryAbandon())
+        {
+            ByHand.CannotCompare(why);
+            Phase = taken == Decision.Commit ? ActionPhase.Committing : ActionPhase.RollingBack;
+            Settled();
+        }
+    }
+
     /// <summary>An operator decided for it; the record of that is at this position.</summary>
     internal void DecidedByHand(long at) => DecidedAt = at;
 

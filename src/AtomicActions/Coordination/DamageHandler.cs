@@ -27,6 +27,11 @@ internal sealed class DamageHandler(Lane lane)
     internal LogDamage? Find(AtomicActionId action, BranchId? branch) =>
         _cases.Find(c => c.Record.Action.Equals(action) && Equals(c.Record.Branch, branch))?.Record;
 
+    /// <summary>True if the action has committed, and this branch is on record as a hazard.</summary>
+    internal bool IsHazardOfCommit(AtomicActionId action, BranchId branch) => _cases.Exists(c =>
+        c.Record.Action.Equals(action) && c.Record.Outcome == Outcome.Committed
+        && c.Record.Damages.Any(d => d.Kind == DamageKind.Hazard && d.Branch.Equals(branch)));
+
     /// <summary>Logs new damage with a flush, and returns the log position to wait for.</summary>
     internal long Note(LogDamage record)
     {

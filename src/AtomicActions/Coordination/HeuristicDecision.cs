@@ -66,6 +66,14 @@ internal sealed class HeuristicDecision(Lane lane, Coordinator coordinator)
             $"{_by} decided {Taken}; the superior {coordinator.Up.Node} decided {bySuperior}."));
     }
 
+    /// <summary>Records a hazard, because the superior's decision will never be known.</summary>
+    internal void CannotCompare(string why) => coordinator.Damaged(new Damage(
+        lane.Self.Node,
+        coordinator.Up!.Id,
+        DamageKind.Hazard,
+        Taken == Decision.Commit ? DamageTaken.Committed : DamageTaken.RolledBack,
+        $"{_by} decided {Taken}; the superior {coordinator.Up.Node} has not said how it decided, and {why}"));
+
     private void CarryOut(Decision decision, string by, long after)
     {
         Taken = decision;

@@ -279,6 +279,9 @@ public sealed class Lane
             case PeerFinished finished:
                 Array.ForEach([.. Actions.All], coordinator => coordinator.Up?.SuperiorFinished(finished.Last));
                 break;
+            case DeclaredGone gone:
+                GoneParticipants.Declare(this, gone);
+                break;
             case Admission admission:
                 Clients.Closed = admission.Why;
                 break;

@@ -125,6 +125,11 @@ internal sealed class PeerRequests(Lane lane)
         {
             known.RecoverReady(association);
         }
+        else if (lane.Damages.IsHazardOfCommit(action, branch))
+        {
+            // A node that was declared gone is back. "Unknown" would roll its part of a commit back.
+            association.Send(action, Answer(recover, action, branch, RecoveryState.RetryLater));
+        }
         else
         {
             // The log has been read completely (Restarted is the first input), so no record means rolled back.

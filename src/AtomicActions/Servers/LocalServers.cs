@@ -40,6 +40,7 @@ internal sealed class LocalServers(Lane lane)
         {
             foreach (LocalBranch branch in coordinator.Branches.Locals.Where(b => b.Server == server.Server).ToArray())
             {
+                branch.WhyGone = null;
                 branch.ServerBack(server);
             }
         }

@@ -63,7 +63,7 @@ internal sealed class ServerReports(Lane lane)
     private void Take(LocalServer server, FoundBranch found)
     {
         LocalBranch? branch = lane.Actions.FindLocal(found.Action, found.Branch);
-        switch (ReportTable.Take(SituationOf(found.Action, branch), ReportOf(server, found)).Answer)
+        switch (ReportTable.Take(SituationOf(found.Action, found.Branch, branch), ReportOf(server, found)).Answer)
         {
             case ReportAnswer.NotMine:
                 Order(server, new NotMine(server.Server, found.Action, found.Branch));
@@ -101,13 +101,14 @@ internal sealed class ServerReports(Lane lane)
             : Report.Ready;
     }
 
-    private Situation SituationOf(AtomicActionId action, LocalBranch? branch)
+    private Situation SituationOf(AtomicActionId action, BranchId id, LocalBranch? branch)
     {
         KnownAction known = lane.Known.Of(action);
         return known.Is == Knowledge.Held ? Situation.Held
             : branch is not null ? branch.Situation
             : known.Ended is { Outcome: Outcome.Committed } ? Situation.Committed
             : known.Is == Knowledge.Acknowledged ? Situation.Acknowledged
+            : lane.Damages.IsHazardOfCommit(action, id) ? Situation.Committed
             : known.Is == Knowledge.Leased ? Situation.MayBegin
             : lane.Actions.Of(action).Any(c => c.IsUndecided) ? Situation.MayBegin
             : Situation.Unknown;
