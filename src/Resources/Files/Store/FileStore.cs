@@ -111,7 +111,11 @@ internal sealed partial class FileStore : IDisposable
             }
 
             found.AddRange(_outcomes.Values.Where(kept => kept.OnePhase).Select(kept => new FoundBranch(
-                kept.Key.Action, kept.Key.Branch, kept.Promised, FoundState.Committed)));
+                kept.Key.Action, kept.Key.Branch, kept.Promised, FoundState.Committed)
+            {
+                Damage = kept.Outcome == DoneOutcome.Committed ? null : DamageKind.Mix,
+                DamageText = kept.Text,
+            }));
         }
 
         return found;
