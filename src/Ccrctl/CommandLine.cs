@@ -113,6 +113,7 @@ public static class CommandLine
             BackupCommands.AfterRestore(context),
             DrainCommand.Create(context),
             PeerCommands.Create(context),
+            GoneCommands.Server(context),
             NodeCommands.Create(context),
             new ClusterCommands(context).Create(),
             new ServiceCommands(context).Create(),

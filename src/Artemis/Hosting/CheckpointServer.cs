@@ -187,6 +187,7 @@ public sealed class CheckpointServer : IAsyncDisposable
             await using (action.ConfigureAwait(false))
             {
                 await action.TransOpenSubAsync(Name, cancellation).ConfigureAwait(false);
+                action.AtManager.ConfirmWaitMs = null; // the caller relies on the stored checkpoint
                 return await action.TransCloseAsync(CloseAnswer.Done, cancellation).ConfigureAwait(false);
             }
         }

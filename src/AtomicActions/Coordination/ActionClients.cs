@@ -11,7 +11,7 @@ namespace Ccr.AtomicActions;
 /// A Client that has enlisted branches ends them itself: for it, DoneCommit and RolledBack are orders. Suppose it were
 /// told "committed" when all branches have ended: it would wait for the manager, and the manager for its branches.
 /// </remarks>
-internal sealed class ActionClients(Lane lane, Coordinator coordinator)
+internal sealed class ActionClients(Lane lane, Coordinator coordinator) : IDeadlineOwner
 {
     private readonly List<(SessionId Session, TransClose? Close, long Reference)> _waiters = [];
     private bool _acknowledged;
@@ -124,6 +124,23 @@ internal sealed class ActionClients(Lane lane, Coordinator coordinator)
                 coordinator.Action, session, new DoneCommit(reference, coordinator.Action, []), coordinator.DecidedAt);
             Forgo(session, reference);
         }
+
+        if (_waiters.Min(w => w.Close?.ConfirmWaitMs) is { } waitMs)
+        {
+            lane.Deadlines.Set(this, DeadlineKind.Confirm, Math.Max(0, coordinator.PhaseSinceMs + waitMs - lane.NowMs));
+        }
+    }
+
+    /// <summary>A branch has not confirmed the commit in time: those who have limited their wait are told.</summary>
+    public void Reached(DeadlineKind kind)
+    {
+        foreach ((SessionId session, _, long reference) in _waiters
+            .Where(w => w.Close?.ConfirmWaitMs is not null).ToArray())
+        {
+            DoneCommit answer = new(reference, coordinator.Action, [.. coordinator.Damages]) { IsUnconfirmed = true };
+            lane.Reply(coordinator.Action, session, answer, coordinator.DecidedAt);
+            Forgo(session, reference);
+        }
     }
 
     /// <summary>Once the commit is visible everywhere, those who accept that are told.</summary>
@@ -159,6 +176,7 @@ internal sealed class ActionClients(Lane lane, Coordinator coordinator)
     /// <param name="after">The log's position that the answers wait for.</param>
     internal void TellEnded(EndedAction ended, long after)
     {
+        lane.Deadlines.Clear(this, DeadlineKind.Confirm);
         lane.Ended.Keep(ended);
         if (ended.Outcome == Outcome.Committed)
         {

@@ -13,6 +13,7 @@ internal enum DeadlineKind
     RecoverRetry,
     RecoverAnswer,
     Damage,
+    Confirm,
 }
 
 /// <summary>Something that set a deadline.</summary>

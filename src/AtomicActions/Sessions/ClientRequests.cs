@@ -138,7 +138,7 @@ internal sealed class ClientRequests(Lane lane)
     {
         if (lane.Actions.Root(ask.Action) is { } live)
         {
-            Tell(live.OutcomeSoFar, live.Damages);
+            Tell(live.OutcomeSoFar, live.Damages, live is { Phase: ActionPhase.Committing, IsVisible: false });
             return;
         }
 
@@ -162,12 +162,14 @@ internal sealed class ClientRequests(Lane lane)
                 Tell(Outcome.RolledBack, []);
                 break;
             default:
-                Tell(Outcome.Forgotten, []);
+                Tell(Outcome.Forgotten, lane.Damages.Find(ask.Action, null)?.Damages ?? []);
                 break;
         }
 
-        void Tell(Outcome outcome, IReadOnlyList<Damage> damages) => lane.Reply(ask.Action, session,
-            new OutcomeIs(ask.Reference, ask.Action, outcome, damages), lane.ForcedPosition);
+        void Tell(Outcome outcome, IReadOnlyList<Damage> damages, bool isUnconfirmed = false) => lane.Reply(
+            ask.Action, session,
+            new OutcomeIs(ask.Reference, ask.Action, outcome, damages) { IsUnconfirmed = isUnconfirmed },
+            lane.ForcedPosition);
     }
 
     /// <summary>The Client knows how these ended, or how they were decided.</summary>

@@ -61,7 +61,8 @@ internal sealed partial class ManagerRuntime
         }
 
         PeerRetirement retirement = new(_lanes, Links, _communication.Handlers.Location, _logger);
-        _communication.Handlers.Maintenance = new MaintenanceHandler(Health, _drain, retirement);
+        _communication.Handlers.Maintenance = new MaintenanceHandler(
+            Health, _drain, retirement, new ServerRetirement(_lanes, _communication.Handlers.Registry));
     }
 
     private void UpdateAdmission()

@@ -4,10 +4,11 @@ using Ccr.Protocol.Messages;
 
 namespace Ccr.CcrManager.Operator;
 
-/// <summary>Handles ccrctl check, drain and peer retire.</summary>
-internal sealed class MaintenanceHandler(HealthMonitor health, Drain drain, PeerRetirement retirement)
+/// <summary>Handles ccrctl check, drain, peer retire, peer gone and server gone.</summary>
+internal sealed class MaintenanceHandler(
+    HealthMonitor health, Drain drain, PeerRetirement retirement, ServerRetirement servers)
 {
-    /// <summary>Handles a message. Returns false if it is not one of those three requests.</summary>
+    /// <summary>Handles a message. Returns false if it is not one of those requests.</summary>
     public bool Take(Session session, SessionMessage message)
     {
         switch (message)
@@ -20,6 +21,12 @@ internal sealed class MaintenanceHandler(HealthMonitor health, Drain drain, Peer
                 return true;
             case RetirePeer order:
                 retirement.Take(session, order);
+                return true;
+            case DeclareGone { IsNode: true } order:
+                retirement.Take(session, order);
+                return true;
+            case DeclareGone order:
+                servers.Take(session, order);
                 return true;
             default:
                 return false;

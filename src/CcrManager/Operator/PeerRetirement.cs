@@ -11,7 +11,20 @@ namespace Ccr.CcrManager.Operator;
 /// <summary>Forgets a peer that will not come back, unless a transaction here still needs its decision.</summary>
 internal sealed class PeerRetirement(LaneSet lanes, LinkTable links, LocationHandler location, ILogger logger)
 {
-    public void Take(Session session, RetirePeer order)
+    public void Take(Session session, RetirePeer order) => Take(session, order, unconfirmed => session.Send(
+        new Accomplished(
+            order.Reference,
+            $"{links.Self.Node} has retired {order.Node}. Repeat this on each other node." + (unconfirmed == 0
+                ? ""
+                : $" Transactions that it has not confirmed stay in the list: {unconfirmed}. To end them, run "
+                    + $"'ccrctl peer gone {order.Node}'."))));
+
+    /// <summary>Retires the node, and also ends the transactions that wait for it.</summary>
+    public void Take(Session session, DeclareGone order) => Take(
+        session, new RetirePeer(order.Reference, NodeName.Parse(order.Name), order.Operator),
+        waiting => ServerRetirement.Declare(lanes, session, order, waiting, " Repeat this on each other node."));
+
+    private void Take(Session session, RetirePeer order, Action<int> retired)
     {
         long linksMade = links.LinksMadeWith(order.Node);
         bool wasLinked = links.To(order.Node, ownOnly: false) is not null;
@@ -24,8 +37,11 @@ internal sealed class PeerRetirement(LaneSet lanes, LinkTable links, LocationHan
                 return;
             }
 
-            Retire(session, order, live.Count(
-                one => one.Superior == order.Node || TransactionHealth.HasBranchAt(one, order.Node)));
+            if (TryRetire(session, order))
+            {
+                retired(live.Count(one => one.State != WirePhrases.DamagedState
+                    && (one.Superior == order.Node || TransactionHealth.HasBranchAt(one, order.Node))));
+            }
         });
     }
 
@@ -40,7 +56,7 @@ internal sealed class PeerRetirement(LaneSet lanes, LinkTable links, LocationHan
                 + "resolve each such transaction manually: see 'ccrctl list --held'."
         : null;
 
-    private void Retire(Session session, RetirePeer order, int unconfirmed)
+    private bool TryRetire(Session session, RetirePeer order)
     {
         try
         {
@@ -51,15 +67,12 @@ internal sealed class PeerRetirement(LaneSet lanes, LinkTable links, LocationHan
             session.Refuse(
                 order.Reference, RefusalCode.RetryLater,
                 $"The retirement of {order.Node} could not be saved, so repeat it: {e.Message}");
-            return;
+            return false;
         }
 
         links.Close(order.Node, $"{order.Node} is retired.");
         location.Session?.Send(new Peers(links.Book.Known));
         NoticeLog.PeerRetired(logger, order.Node.Value, order.Operator);
-        session.Send(new Accomplished(
-            order.Reference,
-            $"{links.Self.Node} has retired {order.Node}. Repeat this on each other node."
-            + (unconfirmed == 0 ? "" : $" Transactions that it has not confirmed stay in the list: {unconfirmed}.")));
+        return true;
     }
 }

@@ -122,6 +122,16 @@ internal sealed class ServerRegistry(TimeProvider time)
         }
     }
 
+    /// <summary>Forgets a Server that has no session. False if there is no such Server.</summary>
+    public bool TryForget(string server)
+    {
+        lock (_lock)
+        {
+            return _servers.GetValueOrDefault(server) is { Session: null or { IsDown: true } }
+                && _servers.Remove(server);
+        }
+    }
+
     /// <summary>How long no Server of a kind has been here. Null while one is, or is reported as lost.</summary>
     public long? AbsentMs(string kind)
     {

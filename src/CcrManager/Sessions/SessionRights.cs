@@ -40,6 +40,7 @@ internal sealed class SessionRights(SocketAccess access, ILogger logger)
         RegisterDatabase or ScanDatabases { CopyEvidence: not null } => Rights.Serve,
         Resolve or ForgetDamage or ResetNode or ResolveOrphan or DrainNode or RetirePeer or RollBackOpen =>
             Rights.Resolve,
+        DeclareGone => Rights.Resolve,
         AskOrphans or ScanDatabases or RecoverNow => Rights.Look,
         _ => IsGrantedWithHello(message) || IsManagersOwn(message) ? Rights.None : null,
     };

@@ -64,6 +64,7 @@ internal static class ArtemisCommands
                 socket, new CcrClientOptions { Program = "ccrctl artemis" }, cancellation);
             await using AtomicAction action = await client.TransOpenAsync(
                 [folder.LastServerName!], null, cancellation);
+            action.AtManager.ConfirmWaitMs = null; // the stored checkpoint is read below
             CcrOutcome outcome = await action.TransCloseAsync(cancellation: cancellation);
             if (!outcome.IsCommitted)
             {

@@ -33,6 +33,9 @@ internal static class PeerCommands
 
             return ExitCodes.Done;
         });
-        return new Command("peer", "Manage the other nodes that this node knows") { retire };
+        return new Command("peer", "Manage the other nodes that this node knows")
+        {
+            retire, GoneCommands.Peer(context),
+        };
     }
 }

@@ -69,6 +69,12 @@ internal static class RunCommand
             context.Terminal.Error.WriteLine($"rolled back, nothing is changed: {outcome.Refusal!.Text}");
         }
 
+        if (outcome.IsUnconfirmed)
+        {
+            context.Terminal.Error.WriteLine(
+                "A Server has not confirmed the commit, and finishes it when it is back: see 'ccrctl list'.");
+        }
+
         foreach (Damage damage in outcome.Damages)
         {
             context.Terminal.Error.WriteLine($"DAMAGE: {Words.Of(damage)}");
@@ -94,6 +100,7 @@ internal static class RunCommand
         ["refusal"] = run.Outcome.Refusal is Refusal refusal
             ? new JsonObject { ["code"] = refusal.Code.ToString(), ["text"] = refusal.Text }
             : null,
+        ["unconfirmed"] = run.Outcome.IsUnconfirmed,
         ["retries"] = run.Retries,
         ["steps"] = JsonForms.Array(run.Outcome.IsCommitted ? run.Results : [], r => new JsonObject
         {

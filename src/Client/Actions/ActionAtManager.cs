@@ -26,6 +26,9 @@ internal sealed class ActionAtManager(
     /// <summary>False: the commit also waits until other nodes have flushed their forget records (SEM-2).</summary>
     public bool AcceptsVisible { get; set; } = true;
 
+    /// <summary>How long after the decision the commit waits for its Servers. Null: without a limit (SEM-2).</summary>
+    public int? ConfirmWaitMs { get; set; } = 30_000;
+
     /// <summary>What it hears of enlisted branches.</summary>
     public EnlistedReport Enlisted { get; } = new(session, action.Id, of: null, action);
 
@@ -240,6 +243,7 @@ internal sealed class ActionAtManager(
         TransClose message = new(session.NextReference(), action.Id, answer)
         {
             AcceptsVisible = AcceptsVisible && IsExtended && session.ManagerReportsVisible,
+            ConfirmWaitMs = ConfirmWaitMs,
         };
         Volatile.Write(ref _endingReference, message.Reference);
         SessionMessage said = await action.Client.RequestAsync(session, message, cancellation).ConfigureAwait(false);
@@ -251,7 +255,7 @@ internal sealed class ActionAtManager(
                     action.Client.Proven.Add(_toProve);
                 }
 
-                return CcrOutcome.Committed(done.Damages);
+                return CcrOutcome.Committed(done.Damages, isUnconfirmed: done.IsUnconfirmed);
             case RolledBack undone:
                 // What it was told first says why; an answer to an Enlist that crossed it only says that it is over.
                 return CcrOutcome.RolledBack(action.State.Outcome?.Refusal ?? undone.Refusal, undone.Damages);

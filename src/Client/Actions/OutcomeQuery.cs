@@ -64,8 +64,10 @@ internal sealed class OutcomeQuery(
                 .ConfigureAwait(false);
             return response.Outcome switch
             {
-                Outcome.Committed => (CcrOutcome.Committed(response.Damages, asked: true), ""),
+                Outcome.Committed => (CcrOutcome.Committed(response.Damages, asked: true, response.IsUnconfirmed), ""),
                 Outcome.RolledBack => (RolledBack("The manager rolled it back.", response.Damages), ""),
+                Outcome.Forgotten when response.Damages is [{ } damage, ..] =>
+                    throw Unknown($"That is recorded as heuristic damage. {damage.Text}", null),
                 Outcome.Forgotten => throw Unknown("The manager has forgotten the outcome.", null),
                 _ => (null, "It is not decided yet."),
             };

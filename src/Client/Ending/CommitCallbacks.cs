@@ -69,8 +69,8 @@ internal sealed class CommitCallbacks(CcrClient client, AtomicActionId action)
             return Skip("It has heuristic damage.");
         }
 
-        if (!ended.AtManager.IsExtended
-            || !(MayHaveUnconfirmed || outcome.WasAskedFor || ended.AtManager.Session.IsLost))
+        if (!outcome.IsUnconfirmed && (!ended.AtManager.IsExtended
+            || !(MayHaveUnconfirmed || outcome.WasAskedFor || ended.AtManager.Session.IsLost)))
         {
             return RunCommittedAsync(areDriversFinished);
         }

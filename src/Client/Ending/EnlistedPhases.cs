@@ -75,13 +75,18 @@ internal sealed class EnlistedPhases(AtomicAction action)
         bool isConfirmed = answer == CloseAnswer.Done
             && await CompletionQuery.IsConfirmedAsync(action, cancellation).ConfigureAwait(false);
         action.Callbacks?.MayHaveUnconfirmed = !isConfirmed;
-        if (isConfirmed || action.AtManager.Session.IsLost || cancellation.IsCancellationRequested)
+        if (isConfirmed)
         {
             return ended;
         }
 
-        CcrOutcome all = await action.AtManager.CloseAsync(answer, cancellation).ConfigureAwait(false);
-        return ended.Damages.Count == 0 ? all : ended; // the manager counts what it was told by Done among its own
+        if (!action.AtManager.Session.IsLost && !cancellation.IsCancellationRequested)
+        {
+            CcrOutcome all = await action.AtManager.CloseAsync(answer, cancellation).ConfigureAwait(false);
+            ended = ended.Damages.Count == 0 ? all : ended; // the manager counts what Done has told it among its own
+        }
+
+        return answer == CloseAnswer.Done && ended.Damages.Count == 0 ? ended.AsUnconfirmed() : ended;
     }
 
     /// <summary>The user is told the outcome.</summary>

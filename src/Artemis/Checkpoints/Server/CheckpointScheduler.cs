@@ -220,6 +220,7 @@ internal sealed class CheckpointScheduler(
         try
         {
             await action.TransOpenSubAsync(options.ServerName, limit.Token).ConfigureAwait(false);
+            action.AtManager.ConfirmWaitMs = null; // responses are released only when every branch has committed
             CcrOutcome outcome = await action.TransCloseAsync(CloseAnswer.Done, limit.Token).ConfigureAwait(false);
             return HandleOutcome(
                 outcome, _last is var (its, taken, _) && its.Equals(action.Id) ? taken : null, watches);

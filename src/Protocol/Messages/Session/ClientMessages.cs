@@ -94,6 +94,9 @@ public sealed record TransClose(long Reference, AtomicActionId Action, CloseAnsw
     /// <summary>A node's <see cref="VisibleData"/> counts as its confirmation (SEM-2).</summary>
     public bool AcceptsVisible { get; init; }
 
+    /// <summary>How long after the decision the Client waits for confirmations. Null: without a limit.</summary>
+    public int? ConfirmWaitMs { get; init; }
+
     private protected override int Alternative => 7;
 
     private protected override void WriteFields(BerWriter writer)
@@ -102,12 +105,17 @@ public sealed record TransClose(long Reference, AtomicActionId Action, CloseAnsw
         writer.WriteAction(C1, Action);
         writer.WriteEnumerated(C2, (int)Answer);
         writer.WriteFlag(C3, AcceptsVisible);
+        if (ConfirmWaitMs is { } waitMs)
+        {
+            writer.WriteInteger(C4, waitMs);
+        }
     }
 
     internal static TransClose Read(ref BerReader reader) => new(
         reader.ReadNatural(C0), reader.ReadAction(C1), (CloseAnswer)reader.ReadEnum(C2, (int)CloseAnswer.Decided))
     {
         AcceptsVisible = reader.ReadFlag(C3),
+        ConfirmWaitMs = reader.NextIs(C4) ? reader.ReadInt32(C4, 0, int.MaxValue) : null,
     };
 }
 
@@ -119,6 +127,9 @@ public sealed record DoneCommit(long Reference, AtomicActionId Action, IReadOnly
     /// <inheritdoc cref="DoneCommit"/>
     public IReadOnlyList<Damage> Damages { get; init => field = ValueList.Of(value); } = ValueList.Of(Damages);
 
+    /// <summary>It is committed, and a branch has not confirmed that yet (SEM-2).</summary>
+    public bool IsUnconfirmed { get; init; }
+
     private protected override int Alternative => 8;
 
     private protected override void WriteFields(BerWriter writer)
@@ -126,10 +137,14 @@ public sealed record DoneCommit(long Reference, AtomicActionId Action, IReadOnly
         writer.WriteInteger(C0, Reference);
         writer.WriteAction(C1, Action);
         writer.WriteList(C2, Damages);
+        writer.WriteFlag(C3, IsUnconfirmed);
     }
 
     internal static DoneCommit Read(ref BerReader reader) => new(
-        reader.ReadNatural(C0), reader.ReadAction(C1), reader.ReadList(C2, Damage.Read));
+        reader.ReadNatural(C0), reader.ReadAction(C1), reader.ReadList(C2, Damage.Read))
+    {
+        IsUnconfirmed = reader.ReadFlag(C3),
+    };
 }
 
 /// <summary>Asks for rollback.</summary>
@@ -222,6 +237,9 @@ public sealed record OutcomeIs(long Reference, AtomicActionId Action, Outcome Ou
     /// <inheritdoc cref="OutcomeIs"/>
     public IReadOnlyList<Damage> Damages { get; init => field = ValueList.Of(value); } = ValueList.Of(Damages);
 
+    /// <summary>It is committed, and a branch has not confirmed that yet (SEM-2).</summary>
+    public bool IsUnconfirmed { get; init; }
+
     private protected override int Alternative => 12;
 
     private protected override void WriteFields(BerWriter writer)
@@ -230,11 +248,15 @@ public sealed record OutcomeIs(long Reference, AtomicActionId Action, Outcome Ou
         writer.WriteAction(C1, Action);
         writer.WriteEnumerated(C2, (int)Outcome);
         writer.WriteList(C3, Damages);
+        writer.WriteFlag(C4, IsUnconfirmed);
     }
 
     internal static OutcomeIs Read(ref BerReader reader) => new(
         reader.ReadNatural(C0), reader.ReadAction(C1), (Outcome)reader.ReadEnum(C2, (int)Outcome.Forgotten),
-        reader.ReadList(C3, Damage.Read));
+        reader.ReadList(C3, Damage.Read))
+    {
+        IsUnconfirmed = reader.ReadFlag(C4),
+    };
 }
 
 /// <summary>The outcomes have arrived; they may be forgotten (SEM-1).</summary>

@@ -98,6 +98,7 @@ public abstract record SessionMessage : IBerMessage
         64 => AskRollbacks.Read(ref inner),
         65 => Rollbacks.Read(ref inner),
         66 => RollBackOpen.Read(ref inner),
+        67 => DeclareGone.Read(ref inner),
         _ => ChoiceDecoder.Unknown<SessionMessage>(ref inner),
     };
 }
