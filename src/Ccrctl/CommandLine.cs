@@ -99,6 +99,8 @@ public static class CommandLine
             ListCommand.Create(context),
             ShowCommand.Create(context),
             TraceCommand.Create(context),
+            RollbackCommands.Rollbacks(context),
+            RollbackCommands.Rollback(context),
             LocateCommand.Create(context),
             LogCommand.Create(context),
             DatabaseCommands.Databases(context),

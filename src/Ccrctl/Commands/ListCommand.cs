@@ -43,6 +43,7 @@ internal static class ListCommand
 
             await using OperatorClient manager = await context.ConnectAsync(parse, cancellation);
             Actions actions = await manager.ActionsAsync(null, parse.GetValue(held), most, cancellation);
+            OpenDetails details = await OpenDetails.OfAsync(manager, actions, cancellation);
 
             // A transaction that a database decides has no record here, and can hold locks all the same.
             DatabaseStates? databases =
@@ -52,13 +53,14 @@ internal static class ListCommand
                 context.Terminal.Json(new JsonObject
                 {
                     ["total"] = actions.Total,
-                    ["actions"] = JsonForms.Array(actions.Items, JsonForms.Of),
+                    ["actions"] = JsonForms.Array(actions.Items, details.ToJson),
+                    ["notes"] = details.NotesToJson(),
                     ["databaseProblems"] = databases is null ? null : JsonForms.Array(databases.Problems, JsonForms.Of),
                 });
             }
             else
             {
-                Print(context.Terminal, actions, most, databases);
+                Print(context.Terminal, actions, details, most, databases);
             }
 
             return ExitCodes.Done;
@@ -66,19 +68,22 @@ internal static class ListCommand
         return command;
     }
 
-    private static void Print(Terminal terminal, Actions actions, int most, DatabaseStates? databases)
+    private static void Print(
+        Terminal terminal, Actions actions, OpenDetails details, int most, DatabaseStates? databases)
     {
         terminal.Table(
-            ["action", "superior", "state", "age", "outcome", "branches", "note"],
+            ["action", "superior", "state", "age", "outcome", "branches", "note", .. details.Columns],
             actions.Items.Select(a => new[]
             {
                 a.Action.ToString(), a.Superior?.Value ?? "", StateWords.Of(a.State, terminal), Words.Age(a.AgeMs),
                 Words.Of(a.Outcome), string.Join(", ", a.Branches.Select(b => b.To)),
                 a.Damages.Count == 0 ? a.Note : $"DAMAGE at {a.Damages[0].Node}. {a.Note}",
-            }),
+            }.Concat(details.Cells(a)).ToArray()),
             databases is null ? "No transaction is open."
                 : databases.Problems.Length == 0 ? "Nothing is held."
-                : "The manager holds nothing, but its databases need attention.");
+                : "The manager holds nothing, but its databases need attention.",
+            details: details.Columns.Length > 0 ? ["superior", "outcome", "branches"] : []);
+        details.Remark(terminal);
         databases?.Remark(terminal);
         if (actions.Total > actions.Items.Count)
         {

@@ -35,17 +35,25 @@ internal static class ShowCommand
                     $"Node {manager.Node} has no record of {action}: it took no part, or has forgotten it.");
             }
 
+            OpenDetails details = await OpenDetails.OfAsync(manager.Local, found, cancellation);
             if (context.WantsJson(parse))
             {
-                JsonArray items = JsonForms.Array(found.Items, JsonForms.Of);
+                JsonArray items = JsonForms.Array(found.Items, one =>
+                {
+                    JsonObject json = details.ToJson(one);
+                    json["notes"] = details.NotesToJson();
+                    return json;
+                });
                 context.Terminal.Json(items.Count == 1 ? items[0]!.DeepClone() : items);
             }
             else
             {
                 foreach (ActionStatus status in found.Items)
                 {
-                    Print(context.Terminal, status);
+                    Print(context.Terminal, status, details);
                 }
+
+                details.Remark(context.Terminal);
             }
 
             return found.Items.Any(a => a.Damages.Count > 0) ? ExitCodes.Damage : ExitCodes.Done;
@@ -81,7 +89,7 @@ internal static class ShowCommand
         }
     }
 
-    private static void Print(Terminal terminal, ActionStatus action)
+    private static void Print(Terminal terminal, ActionStatus action, OpenDetails details)
     {
         terminal.Line($"{StateWords.Heading("action", terminal),-8} {action.Action}");
         if (action.Superior is NodeName superior)
@@ -96,6 +104,7 @@ internal static class ShowCommand
             terminal.Line($"note     {action.Note}");
         }
 
+        details.Print(terminal, action);
         foreach (Damage damage in action.Damages)
         {
             terminal.Line($"DAMAGE   {Words.Of(damage)}");
