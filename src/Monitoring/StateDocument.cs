@@ -17,6 +17,8 @@ internal static class StateDocument
         IConsoleSource source, IEnumerable<IConsoleSection> sections, SlowPart branches)
     {
         Task<JsonObject> manager = ManagerAsync(source), held = HeldAsync(source);
+        Task<JsonObject>? open = source.IsApplication ? null : NodeDocument.OpenAsync(source.Socket);
+        Task<JsonObject>? rollbacks = source.IsApplication ? null : NodeDocument.RollbacksAsync(source.Socket);
         Task<JsonNode?> prepared = branches.ReadAsync(() => PreparedAsync(source));
         Task<JsonObject[]> tables = Task.WhenAll(sections.Select(TableAsync));
         NodeHealth health = await source.HealthAsync(CancellationToken.None).ConfigureAwait(false);
@@ -44,6 +46,8 @@ internal static class StateDocument
                 ["version"] = Text(one.Version),
             }),
             ["manager"] = await manager.ConfigureAwait(false),
+            ["open"] = open is null ? null : await open.ConfigureAwait(false),
+            ["rollbacks"] = rollbacks is null ? null : await rollbacks.ConfigureAwait(false),
             ["held"] = await held.ConfigureAwait(false),
             ["prepared"] = await prepared.ConfigureAwait(false)
                 ?? Of(null, "The databases have not listed their prepared branches yet."),
@@ -61,6 +65,12 @@ internal static class StateDocument
             ["version"] = Text(status?.Version),
             ["address"] = Text(status?.Address),
             ["upMs"] = status?.UpMs,
+            ["servers"] = List(status?.Servers, server => new JsonObject
+            {
+                ["name"] = Text(server.Server),
+                ["kind"] = Text(server.Kind),
+                ["isConnected"] = server.Connected,
+            }),
             ["peers"] = List(status?.Peers, peer => new JsonObject
             {
                 ["node"] = Text(peer.Identity.Node),

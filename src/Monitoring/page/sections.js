@@ -6,6 +6,7 @@ import {
   age, badge, bytes, card, command, count, empty, failure, hasGroups, isComplete, muted, number, problemOf, reading,
   readings, table, transaction,
 } from './parts.js';
+import { openAtNode, recentRollbacks, servers } from './transactions.js';
 
 /** Every commit is prepared and in doubt for a moment. Listing those would only make the page flicker. */
 const isLasting = ({ ageMs }) => ageMs < 0 || ageMs >= 1000;
@@ -138,7 +139,7 @@ const further = ({ title, error, columns, rows }) => card(title, '',
     : table(title, columns, rows.map(({ level, cells }) => [...cells.slice(0, -1), badge(level, cells.at(-1))])));
 
 export const sections = state => [
-  failedTransactions(state), openTransactions(state), held(state), endedProblems(state), nodes(state),
-  state.tables.map(further), databases(state), outbox(state), consumers(state), hasGroups(state) && groups(state),
-  capacity(state),
+  failedTransactions(state), openTransactions(state), openAtNode(state), recentRollbacks(state), held(state),
+  endedProblems(state), nodes(state), servers(state), state.tables.map(further), databases(state), outbox(state),
+  consumers(state), hasGroups(state) && groups(state), capacity(state),
 ];

@@ -29,6 +29,9 @@ internal sealed class TestNode(string name, params string[] arguments) : IDispos
 
     public ServiceProcess Process => _process!;
 
+    /// <summary>What it has printed since its last start.</summary>
+    public string Output => File.ReadAllText(LogFile);
+
     private string LogFile => Path.Combine(_scratch.FullName, "output");
 
     /// <param name="failpoint">Where it kills itself.</param>
