@@ -175,7 +175,16 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
 
     private void ReportLocks(ManagerSession session, AskOpen ask)
     {
-        OpenView view = LockSummary.Of(_options.Name, _options.Locks?.Invoke() ?? [], ask.Actions);
+        OpenView view;
+        try
+        {
+            view = LockSummary.Of(_options.Name, _options.Locks?.Invoke() ?? [], ask.Actions);
+        }
+        catch (Exception e)
+        {
+            view = new([], [], [$"The Server {_options.Name} could not list its locks: {e.GetType().Name}."]);
+        }
+
         session.Send(new OpenReport(ask.Reference, view));
         session.Flush();
     }
