@@ -163,8 +163,8 @@ public sealed class CcrFiles : IAsyncDisposable
         // A Server of 0.5.0 would find this out only at the last part.
         if (FileUpdate.BroughtBy(operation) is > FileLimits.FileOctetsMax and var octets)
         {
-            ThrowIfUnfit(path);
-            throw new CcrRefusedException(FileUpdate.TooLong(path, octets));
+            ThrowIfUnfit(action, path);
+            throw FileCall.Failed(action, FileUpdate.TooLong(path, octets));
         }
 
         using FileCall call = await BeginAsync(action, server, path, cancellation).ConfigureAwait(false);
@@ -174,8 +174,7 @@ public sealed class CcrFiles : IAsyncDisposable
     private async Task<FileCall> BeginAsync(
         AtomicAction action, string server, string path, CancellationToken cancellation)
     {
-        ArgumentNullException.ThrowIfNull(action);
-        ThrowIfUnfit(path);
+        ThrowIfUnfit(action, path);
         ServerPlace place = action.PlaceOf(server);
         BegunAt begun = place.Begun
             ?? throw new InvalidOperationException($"'{server}' did not begin a branch of {action.Id}.");
@@ -194,12 +193,13 @@ public sealed class CcrFiles : IAsyncDisposable
     }
 
     /// <summary>A request that cannot be encoded or decoded would end the connection of all transactions.</summary>
-    private static void ThrowIfUnfit(string path)
+    private static void ThrowIfUnfit(AtomicAction action, string path)
     {
+        ArgumentNullException.ThrowIfNull(action);
         ArgumentNullException.ThrowIfNull(path);
         if (FilePath.TooLong(path) is { } refusal)
         {
-            throw new CcrRefusedException(refusal);
+            throw FileCall.Failed(action, refusal);
         }
     }
 

@@ -37,6 +37,13 @@ internal sealed class FileCall(
         while (done < length);
     }
 
+    /// <summary>The exception for a failed call. A rollback that follows gives the manager this reason.</summary>
+    internal static CcrRefusedException Failed(AtomicAction action, Refusal why, Exception? cause = null)
+    {
+        action.State.FailedRequest = why;
+        return new CcrRefusedException(why, cause);
+    }
+
     /// <summary>Waits for the earlier calls for the file, and for the connection.</summary>
     internal async Task OpenAsync(Func<Task<FilesConnection>> connect)
     {
@@ -47,7 +54,7 @@ internal sealed class FileCall(
         catch (IOException nobody)
         {
             _isSettled = true; // nothing was sent
-            throw new CcrRefusedException(new Refusal(RefusalCode.ServerLost, nobody.Message), nobody);
+            throw Failed(action, new Refusal(RefusalCode.ServerLost, nobody.Message), nobody);
         }
 
         async Task<FilesConnection> InTurnAsync(CancellationToken stop)
@@ -98,7 +105,7 @@ internal sealed class FileCall(
             _request.Unknown(why);
         }
 
-        return new CcrRefusedException(why);
+        return Failed(action, why);
     }
 
     private async Task<FilesMessage> SendAsync(FilesRequest message, CancellationToken stop)

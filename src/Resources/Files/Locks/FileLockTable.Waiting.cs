@@ -51,6 +51,7 @@ internal sealed partial class FileLockTable
     {
         if (WaitCycle.Closes(waiter))
         {
+            Blame(waiter);
             Refuse(waiter, new StoreRefusedException(
                 RefusalCode.Deadlock,
                 $"Action {waiter.Owner.Action} would deadlock waiting for '{waiter.File.Path}', held by "
@@ -73,6 +74,7 @@ internal sealed partial class FileLockTable
                 return;
             }
 
+            Blame(waiter);
             string holder = InTheWayOf(waiter.File).HeldBy(waiter.Owner);
             Refuse(waiter, new StoreRefusedException(
                 RefusalCode.Deadlock,

@@ -89,6 +89,7 @@ internal sealed partial class FileLockTable : IDisposable
             LockWaiter[] waiting = [.. owner.Waiting];
             foreach (LockWaiter waiter in waiting)
             {
+                Blame(waiter);
                 Refuse(waiter, new StoreRefusedException(
                     RefusalCode.WrongState,
                     $"Action {owner.Action} ended while a request waited for '{waiter.File.Path}'."));

@@ -20,6 +20,9 @@ internal sealed class LockOwner(AtomicActionId action)
     /// <summary>Its files, by path.</summary>
     internal Dictionary<string, LockedFile> Held { get; } = new(FileName.Comparer);
 
+    /// <summary>For its files that others have failed on: how many did, and the timestamp of the first.</summary>
+    internal Dictionary<LockedFile, (long Count, long Since)>? Blocked { get; set; }
+
     /// <summary>What it waits for.</summary>
     internal List<LockWaiter> Waiting { get; } = [];
 

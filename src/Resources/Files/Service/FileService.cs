@@ -163,6 +163,7 @@ internal sealed class FileService : IAsyncDisposable
             LocationSocket = layout.LocationSocket,
             ManagerSeen = store.ManagerSeen(),
             OnManagerSeen = store.KeepManager,
+            Locks = store.HeldLocks,
             Program = $"ccr-files {typeof(FileService).Assembly.GetName().Version?.ToString(3)}",
             Log = line => log.FilesSession(line),
             Time = time,
