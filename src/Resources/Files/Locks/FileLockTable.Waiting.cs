@@ -54,8 +54,8 @@ internal sealed partial class FileLockTable
             Blame(waiter);
             Refuse(waiter, new StoreRefusedException(
                 RefusalCode.Deadlock,
-                $"Action {waiter.Owner.Action} would deadlock waiting for '{waiter.File.Path}', held by "
-                + $"{waiter.File.HeldBy(waiter.Owner)}: retry it as a new action."));
+                $"Transaction {waiter.Owner.Action} would deadlock waiting for '{waiter.File.Path}', held by "
+                + $"{waiter.File.HeldBy(waiter.Owner)}: retry it as a new transaction."));
             Pump(waiter.File);
             return;
         }
@@ -78,8 +78,8 @@ internal sealed partial class FileLockTable
             string holder = InTheWayOf(waiter.File).HeldBy(waiter.Owner);
             Refuse(waiter, new StoreRefusedException(
                 RefusalCode.Deadlock,
-                $"Action {waiter.Owner.Action} waited {waiter.LimitLength.TotalMilliseconds:F0} ms for "
-                + $"'{waiter.File.Path}', held by {holder}: retry it as a new action."));
+                $"Transaction {waiter.Owner.Action} waited {waiter.LimitLength.TotalMilliseconds:F0} ms for "
+                + $"'{waiter.File.Path}', held by {holder}: retry it as a new transaction."));
             Pump(waiter.File);
         }
     }

@@ -92,7 +92,7 @@ internal sealed partial class FileLockTable : IDisposable
                 Blame(waiter);
                 Refuse(waiter, new StoreRefusedException(
                     RefusalCode.WrongState,
-                    $"Action {owner.Action} ended while a request waited for '{waiter.File.Path}'."));
+                    $"Transaction {owner.Action} ended while a request waited for '{waiter.File.Path}'."));
             }
 
             foreach (LockedFile file in owner.Held.Values)
@@ -161,7 +161,7 @@ internal sealed partial class FileLockTable : IDisposable
                 {
                     waiter.Limit?.Dispose();
                     waiter.Done.TrySetException(new StoreRefusedException(
-                        RefusalCode.Stopping, "The file Server is stopping: retry as a new action later."));
+                        RefusalCode.Stopping, "The file Server is stopping: retry as a new transaction later."));
                 }
 
                 FileLocker.Close(file);
@@ -175,7 +175,8 @@ internal sealed partial class FileLockTable : IDisposable
     {
         if (owner.Released)
         {
-            throw new StoreRefusedException(RefusalCode.WrongState, $"Action {owner.Action} has ended at this Server.");
+            throw new StoreRefusedException(
+                RefusalCode.WrongState, $"Transaction {owner.Action} has ended at this Server.");
         }
     }
 
@@ -185,8 +186,8 @@ internal sealed partial class FileLockTable : IDisposable
         {
             throw new StoreRefusedException(
                 RefusalCode.Limit,
-                $"Action {owner.Action} has locked {FileLimits.FilesPerActionMax} files here, which is the limit: "
-                + "split it into several actions.");
+                $"Transaction {owner.Action} has locked {FileLimits.FilesPerActionMax} files here, which is the limit: "
+                + "split it into several transactions.");
         }
 
         if (_files.TryGetValue(path.Text, out LockedFile? file))
@@ -239,8 +240,8 @@ internal sealed partial class FileLockTable : IDisposable
                 case OsLockResult.Lost:
                     Refuse(waiter, new StoreRefusedException(
                         RefusalCode.Deadlock,
-                        $"Another process took '{waiter.File.Path}' while action {waiter.Owner.Action} upgraded its "
-                        + "shared lock to an exclusive one: retry it as a new action."));
+                        $"Another process took '{waiter.File.Path}' while transaction {waiter.Owner.Action} upgraded "
+                        + "its shared lock to an exclusive one: retry it as a new transaction."));
                     return true;
                 default:
                     return false;

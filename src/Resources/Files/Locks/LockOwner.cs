@@ -28,5 +28,5 @@ internal sealed class LockOwner(AtomicActionId action)
 
     /// <summary>"action tokyo:3.42", and what it waits for itself.</summary>
     public override string ToString() =>
-        InDoubt ? $"action {Action} (prepared, waiting for its manager)" : $"action {Action}";
+        InDoubt ? $"transaction {Action} (prepared, waiting for its manager)" : $"transaction {Action}";
 }

@@ -57,7 +57,7 @@ internal sealed class LockedFile(FilePath path)
                 ? $"another process ({first.Value.Owner} waits for it, too)"
                 : "another process",
             <= 3 => string.Join(", ", others),
-            _ => $"{others[0]} and {others.Count - 1} other actions",
+            _ => $"{others[0]} and {others.Count - 1} other transactions",
         };
     }
 }

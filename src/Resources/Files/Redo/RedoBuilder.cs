@@ -75,6 +75,6 @@ internal static class RedoBuilder
 
     private static StoreRefusedException Changed(FileUpdate update) => new(
         RefusalCode.Resource,
-        $"'{update.Path}' was changed by a program that takes no lock while this action worked on it: "
-        + "make that program lock the file, and retry as a new action.");
+        $"'{update.Path}' was changed by a program that takes no lock while this transaction worked on it: "
+        + "make that program lock the file, and retry as a new transaction.");
 }

@@ -38,7 +38,7 @@ internal sealed record RedoEntry(
 internal readonly record struct BranchKey(AtomicActionId Action, BranchId Branch)
 {
     /// <inheritdoc/>
-    public override string ToString() => $"branch {Branch} of action {Action}";
+    public override string ToString() => $"branch {Branch} of transaction {Action}";
 }
 
 /// <summary>

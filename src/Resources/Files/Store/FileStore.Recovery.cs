@@ -168,8 +168,8 @@ internal sealed partial class FileStore
             {
                 stop.ThrowIfCancellationRequested();
                 _options.Warn(
-                    $"Another process has locked '{entry.Path}', which prepared action {action.Id} needs: the file "
-                    + "Server starts when that process releases it.");
+                    $"Another process has locked '{entry.Path}', which prepared transaction {action.Id} needs: the "
+                    + "file Server starts when that process releases it.");
             }
         }
 
@@ -179,7 +179,7 @@ internal sealed partial class FileStore
         }
         catch (StoreRefusedException refused)
         {
-            throw new IOException($"Prepared action {action.Id} cannot lock its file: {refused.Message}", refused);
+            throw new IOException($"Prepared transaction {action.Id} cannot lock its file: {refused.Message}", refused);
         }
     }
 

@@ -126,11 +126,12 @@ internal sealed partial class FileStore
 
         throw _ended.Knows(request.Action)
             ? new StoreRefusedException(
-                RefusalCode.WrongState, $"Action {request.Action} has ended here: begin a new action for more work.")
+                RefusalCode.WrongState, $"Transaction {request.Action} has ended here: begin a new one for more work.")
             : new StoreRefusedException(
                 RefusalCode.NotBegun,
-                $"Action {request.Action} has not begun at incarnation {Incarnation} of this Server (the request names "
-                + $"{request.Incarnation}): the Server was restarted, or never told. Retry as a new action.");
+                $"Transaction {request.Action} has not begun at incarnation {Incarnation} of this Server (the request "
+                + $"names {request.Incarnation}): the Server was restarted, or never told. Retry as a new "
+                + "transaction.");
     }
 
     /// <summary>A victim of a deadlock can only be rolled back, and holds nothing from then on (SEM-8, 12).</summary>

@@ -152,7 +152,7 @@ internal sealed class StoreAction(AtomicActionId id)
             {
                 throw new StoreRefusedException(
                     RefusalCode.WrongState,
-                    $"{_requests} requests of action {Id} are still in progress: await them before you commit.");
+                    $"{_requests} requests of transaction {Id} are still in progress: await them before you commit.");
             }
 
             if (_updates.Values.FirstOrDefault(update => update.IsCut) is { } cut)
@@ -192,7 +192,7 @@ internal sealed class StoreAction(AtomicActionId id)
         {
             throw new StoreRefusedException(
                 RefusalCode.WrongState,
-                $"Action {Id} is being ended at this Server: begin a new action for more work.");
+                $"Transaction {Id} is being ended at this Server: begin a new transaction for more work.");
         }
     }
 
@@ -219,7 +219,8 @@ internal sealed class StoreAction(AtomicActionId id)
         {
             throw new StoreRefusedException(
                 RefusalCode.Limit,
-                $"Action {Id} would change more than {FileLimits.BranchOctetsMax} bytes here: split it into several.");
+                $"Transaction {Id} would change more than {FileLimits.BranchOctetsMax} bytes here: split it into "
+                + "several.");
         }
     }
 }

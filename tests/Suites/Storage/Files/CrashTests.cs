@@ -151,6 +151,6 @@ public sealed class CrashTests
         bench.Time.Advance(TimeSpan.FromSeconds(4));
         Refusal refusal = Assert.IsType<FilesRefused>(await waits).Refusal;
         Assert.Equal(RefusalCode.Deadlock, refusal.Code);
-        Assert.Contains($"held by action {CrashScenario.Action} (prepared", refusal.Text);
+        Assert.Contains($"held by transaction {CrashScenario.Action} (prepared", refusal.Text);
     }
 }

@@ -67,7 +67,7 @@ public sealed class LockTests
         Assert.Equal(RefusalCode.Deadlock, refusal.Code);
         Assert.Contains("'a'", refusal.Text);
         Assert.Contains(victim.ToString(), refusal.Text);
-        Assert.Contains($"held by action {holder}", refusal.Text);
+        Assert.Contains($"held by transaction {holder}", refusal.Text);
         Assert.Equal(refusal, await bench.Refused(victim, "b", Read));
         Assert.Equal(refusal, bench.Prepare(victim).Refusal);
         await bench.Replace(holder, "b", "the victim has let go of it");

@@ -170,7 +170,7 @@ public sealed class NameTests
         await bench.Replace(holder, "a", "new");
         Task<Refusal> waits = bench.Refused(bench.Begin(), "b", Read);
         bench.Time.Advance(PastEveryLimit);
-        Assert.Contains($"held by action {holder}", (await waits).Text);
+        Assert.Contains($"held by transaction {holder}", (await waits).Text);
     }
 
     private static BranchAnswer CommitAlone(Workbench bench, AtomicActionId action) =>
