@@ -69,6 +69,12 @@ public sealed class FramedConnection : IAsyncDisposable
     /// <summary>Ends after <see cref="IFrameSink.OnClosed"/> has returned.</summary>
     public Task Ended => _ended.Task;
 
+    /// <summary>
+    /// Null unless the out buffer is more than half full. Otherwise a task that ends when flushed frames have left, or
+    /// when the connection closes.
+    /// </summary>
+    internal Task? Backlog => _out.Backlog;
+
     /// <summary>Takes over a connected socket and begins to receive on a pool thread.</summary>
     public static FramedConnection Start(Socket socket, IFrameSink sink, FramedConnectionOptions? options = null)
     {

@@ -17,9 +17,24 @@ internal sealed class OutBuffer(Carrier carrier, FramedConnectionOptions options
     private bool _flushWanted;
     private bool _closed;
     private long _octets;
+    private TaskCompletionSource? _sent;
 
     /// <summary>Octets that were ever put in.</summary>
     public long Octets => Volatile.Read(ref _octets);
+
+    /// <inheritdoc cref="FramedConnection.Backlog"/>
+    public Task? Backlog
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _closed || _filling.Length + _leavingOctets <= options.OutOctetsMax / 2
+                    ? null
+                    : (_sent ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            }
+        }
+    }
 
     public void Append<TMessage>(TMessage message)
         where TMessage : IBerMessage
@@ -94,6 +109,7 @@ internal sealed class OutBuffer(Carrier carrier, FramedConnectionOptions options
             }
 
             _closed = true;
+            _sent?.TrySetResult();
             if (!_sending && _filling.Length > 0 && _filling.Length <= options.OutOctetsMax)
             {
                 TrySend(_filling.Written, out _, out _);
@@ -201,6 +217,8 @@ internal sealed class OutBuffer(Carrier carrier, FramedConnectionOptions options
         {
             Empty(ref _leaving);
             _leavingOctets = 0;
+            _sent?.TrySetResult();
+            _sent = null;
             if (_closed || !_flushWanted || _filling.Length == 0)
             {
                 _flushWanted = false;

@@ -12,10 +12,15 @@ internal sealed class FilesConnection : IFrameSink, IAsyncDisposable
 {
     private readonly ConcurrentDictionary<long, TaskCompletionSource<FilesMessage>> _waiting = new();
     private readonly FramedConnection _connection;
+    private readonly PacedSender _sender;
     private long _reference;
     private string? _closed;
 
-    private FilesConnection(Carrier carrier) => _connection = FramedConnection.Start(carrier, this);
+    private FilesConnection(Carrier carrier)
+    {
+        _connection = FramedConnection.Start(carrier, this);
+        _sender = new PacedSender(_connection);
+    }
 
     /// <summary>True once nothing can be asked over it any more.</summary>
     internal bool IsClosed => _connection.IsClosed;
@@ -57,10 +62,10 @@ internal sealed class FilesConnection : IFrameSink, IAsyncDisposable
             answer.TrySetException(new IOException(reason));
         }
 
-        _connection.Send<FilesMessage>(request);
-        _connection.Flush();
         try
         {
+            await _sender.SendAsync(request, cancellation).ConfigureAwait(false);
+            _connection.Flush();
             return await answer.Task.WaitAsync(cancellation).ConfigureAwait(false);
         }
         finally

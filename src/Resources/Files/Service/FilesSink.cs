@@ -13,7 +13,7 @@ internal sealed class FilesSink(FileStore store, SocketAccess access, Action<str
 {
     /// <inheritdoc/>
     public void OnOpened(FramedConnection connection) =>
-        connection.Tag = new Served(access.Objection(connection, Rights.Begin));
+        connection.Tag = new Served(access.Objection(connection, Rights.Begin), new PacedSender(connection));
 
     /// <inheritdoc/>
     public void OnFrame(FramedConnection connection, ReadOnlySpan<byte> frame)
@@ -47,6 +47,8 @@ internal sealed class FilesSink(FileStore store, SocketAccess access, Action<str
         {
             _ = FlushAfterAsync(connection, serving);
         }
+
+        connection.PauseUntil(connection.Backlog);
     }
 
     /// <inheritdoc/>
@@ -62,7 +64,8 @@ internal sealed class FilesSink(FileStore store, SocketAccess access, Action<str
     {
         try
         {
-            connection.Send(await store.ServeAsync(request).ConfigureAwait(false));
+            FilesMessage answer = await store.ServeAsync(request).ConfigureAwait(false);
+            await served.Sender.SendAsync(answer, CancellationToken.None).ConfigureAwait(false);
         }
         catch (Exception failure)
         {
@@ -83,11 +86,13 @@ internal sealed class FilesSink(FileStore store, SocketAccess access, Action<str
     }
 
     /// <summary>Whether a connection is served, and how many of its requests are.</summary>
-    private sealed class Served(Refusal? notPermitted)
+    private sealed class Served(Refusal? notPermitted, PacedSender sender)
     {
         private int _count;
 
         internal Refusal? NotPermitted { get; } = notPermitted;
+
+        internal PacedSender Sender { get; } = sender;
 
         internal int Enter() => Interlocked.Increment(ref _count);
 

@@ -68,6 +68,23 @@ public sealed class WholeCallTests
     }
 
     [Fact]
+    [Trait("Category", "Integration")]
+    public async Task Many_large_calls_at_once_do_not_break_the_shared_connection()
+    {
+        await using FileNode node = await FileNode.StartAsync("tokyo");
+        await using CcrClient client = await node.ConnectAsync();
+        await using CcrFiles files = new();
+        await using AtomicAction action = await client.TransOpenAsync([Tokyo]);
+        byte[] content = Filled(7, Part);
+        string[] paths = [.. Enumerable.Range(0, 48).Select(i => $"f{i}")];
+
+        await Task.WhenAll(paths.Select(path => files.ReplaceAsync(action, Tokyo, path, content)));
+        byte[]?[] read = await Task.WhenAll(paths.Select(path => files.ReadAsync(action, Tokyo, path)));
+
+        Assert.All(read, one => Assert.True(content.SequenceEqual(one!)));
+    }
+
+    [Fact]
     public async Task A_path_that_the_Server_could_not_decode_fails_alone_and_for_good()
     {
         await using FileNode node = await FileNode.StartAsync("tokyo");
