@@ -48,7 +48,7 @@ internal sealed partial class FileStore
                 return notMine;
             }
 
-            Doom(action, new Refusal(RefusalCode.Asked, $"Action {actionId} is rolled back."));
+            Doom(action, new Refusal(RefusalCode.Asked, $"Transaction {actionId} is rolled back."));
             if (found.IsReady)
             {
                 Forget(action, found.Image!);
@@ -86,7 +86,7 @@ internal sealed partial class FileStore
         ManagerIdentity promised = found.Image!.Promised;
         bool same = promised.Node == manager.Node && promised.Log == manager.Log && promised.Epoch <= manager.Epoch;
         return same ? null : BranchAnswer.Refused(
-            RefusalCode.NotMine, $"Branch {found.Id} was promised to {promised}, not to {manager}: it stays prepared.");
+            RefusalCode.NotMine, $"Branch {found.Id} was prepared for {promised}, not {manager}: it stays prepared.");
     }
 
     private BranchAnswer WithBranch(

@@ -145,7 +145,7 @@ internal sealed partial class FileStore : IDisposable
         {
             return BranchAnswer.Refused(
                 RefusalCode.WrongState,
-                $"Action {action.Id} has begun branch {branch} here already, or is being ended.");
+                $"Transaction {action.Id} has begun branch {branch} here already, or is being ended.");
         }
 
         action.Branches.Add(branch, new StoreBranch(branch));
