@@ -204,6 +204,29 @@ public sealed class DamageTests
     }
 
     [Fact]
+    public async Task Damage_of_one_phase_is_found_again_after_a_restart()
+    {
+        using Workbench bench = await Open();
+        AtomicActionId action = bench.Begin();
+        await bench.Replace(action, "a", "new a");
+        bench.Fault = point =>
+        {
+            if (point == FaultPoint.ImageWritten)
+            {
+                bench["a"] = "intruder";
+            }
+        };
+        BranchAnswer answer = bench.Store.CommitOnePhase(action, Workbench.Branch(), Workbench.Manager);
+        Assert.Equal(DoneOutcome.Mix, answer.Outcome);
+        bench.Fault = _ => { };
+
+        await bench.ReopenAsync();
+
+        FoundBranch found = Assert.Single(bench.Store.Found());
+        Assert.Equal((DamageKind.Mix, answer.Text), (found.Damage, found.DamageText));
+    }
+
+    [Fact]
     public async Task A_new_state_folder_does_not_claim_to_have_committed_what_it_never_knew()
     {
         using Workbench bench = await new Workbench().OpenAsync();
