@@ -1,4 +1,5 @@
 using Ccr.AtomicActions.Contract;
+using Ccr.Protocol;
 using Ccr.Protocol.Apdus;
 using Ccr.Protocol.Machine;
 using Ccr.Protocol.Messages;
@@ -121,7 +122,7 @@ internal sealed class RemoteBranch : NodeBranch
         After = after;
         if (State is SuperiorState.I0)
         {
-            NeverBegan(new Refusal(RefusalCode.Asked, "The action is rolled back."));
+            NeverBegan(new Refusal(RefusalCode.Asked, "The transaction is rolled back."));
         }
         else if (State is SuperiorState.SA or SuperiorState.SP or SuperiorState.SR or SuperiorState.SN
             or SuperiorState.DR)
@@ -327,7 +328,8 @@ internal sealed class RemoteBranch : NodeBranch
         }
         else if (action.HasFlag(SuperiorAction.IndRolledBack))
         {
-            Refusal why = apdu is null ? new Refusal(RefusalCode.AssociationLost, $"Node {Node}: {reason}.")
+            Refusal why = apdu is null
+                ? new Refusal(RefusalCode.AssociationLost, $"Node {Node}: {Printable.Clause(reason)}.")
                 : apdu.User.Profile() is RefusalData data ? data.Refusal
                 : new Refusal(RefusalCode.Unspecified, $"Node {Node} rolled back and gave no reason: see its log.");
             _asked.Refuse(why);

@@ -199,7 +199,7 @@ internal sealed class Upward : NodeBranch
         if (peer.Log != Superior.Log || peer.Epoch < Superior.Epoch)
         {
             // SEM-3: only the manager that was promised may say "unknown".
-            Note = $"{Superior} was promised; {peer} answers for that name and is not asked.";
+            Note = $"Prepared for {Superior}; {peer} answers for that name and is not asked.";
             Free(association);
             RetryLater();
             return;

@@ -75,7 +75,7 @@ internal sealed class PeerRequests(Lane lane)
                 ? new Refusal(RefusalCode.TooDeep, $"A transaction tree can be at most {Limits.TreeDepthMax} nodes "
                     + "deep.")
             : lane.Actions.Count >= Limits.OpenActionsPerLaneMax
-                ? new Refusal(RefusalCode.Limit, $"{Limits.OpenActionsPerLaneMax} actions are open at {self}.")
+                ? new Refusal(RefusalCode.Limit, $"{Limits.OpenActionsPerLaneMax} transactions are open at {self}.")
             : null;
     }
 
