@@ -64,12 +64,6 @@ public sealed class CcrManagerOptionsValidator : IValidateOptions<CcrManagerOpti
             yield return wrong;
         }
 
-        if (options.AnnouncedPort is < 0 or > ushort.MaxValue)
-        {
-            yield return
-                $"{options.AnnouncedPort} is not a valid AnnouncedPort: use 1 to 65535, or 0 for the listening port.";
-        }
-
         if (options.Lanes is < 0 or > LanesMax)
         {
             yield return $"{options.Lanes} is not a valid number of lanes: use 1 to {LanesMax}, or 0 for one per CPU.";
@@ -104,6 +98,12 @@ public sealed class CcrManagerOptionsValidator : IValidateOptions<CcrManagerOpti
 
     private static IEnumerable<string> CheckNumbers(CcrManagerOptions options)
     {
+        if (options.AnnouncedPort is < 0 or > ushort.MaxValue)
+        {
+            yield return
+                $"{options.AnnouncedPort} is not a valid AnnouncedPort: use 1 to 65535, or 0 for the listening port.";
+        }
+
         if (options.LogLimitBytes < LogOptions.LimitBytesMin)
         {
             yield return $"A log limit of {options.LogLimitBytes} bytes is too small: allow at least "
