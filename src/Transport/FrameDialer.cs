@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Net;
 using System.Net.Sockets;
+using System.Security.Authentication;
 using Ccr.Protocol.Names;
 
 namespace Ccr.Transport;
@@ -96,7 +97,8 @@ public static class FrameDialer
             socket.Dispose();
             throw new IOException(
                 $"{node} is on another machine, {address}, and this node has no certificate: create one with 'ccrctl "
-                + "node init NAME'.");
+                + "node init NAME'.",
+                new AuthenticationException());
         }
 
         // Who does not speak TLS may take our greeting for the beginning of something long, and wait for its end.

@@ -79,8 +79,9 @@ internal sealed class SocketCarrier : Carrier
         {
             throw new SocketException(
                 (int)SocketError.ConnectionRefused,
-                $"{_called} closed the connection without a response; it may not admit the user "
-                + $"{Accounts.NameOfUser(SocketPeer.OwnUserId)}: if so, its log names the setting to change");
+                $"{_called} closed the connection without a response; it may require a certificate, or it may not "
+                + $"admit the user {Accounts.NameOfUser(SocketPeer.OwnUserId)}: if so, its log names the setting "
+                + "to change");
         }
 
         _called = null;

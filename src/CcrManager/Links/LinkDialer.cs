@@ -44,6 +44,8 @@ internal sealed partial class LinkDialer : IAsyncDisposable
 
         public string Failure { get; set; } = "The link has ended.";
 
+        public bool IsOfTls { get; set; }
+
         public int Failures { get; set; }
 
         public long NotBefore { get; set; }
@@ -189,6 +191,15 @@ internal sealed partial class LinkDialer : IAsyncDisposable
         }
     }
 
+    /// <summary>Like <see cref="FailureOf"/>, but only if a certificate is the cause.</summary>
+    public string? TlsFailureOf(NodeName node)
+    {
+        lock (_lock)
+        {
+            return _targets.GetValueOrDefault(node) is { Failures: > 0, IsOfTls: true } target ? target.Failure : null;
+        }
+    }
+
     /// <summary>Ends all attempts, and waits for them.</summary>
     public async ValueTask DisposeAsync()
     {
@@ -238,7 +249,7 @@ internal sealed partial class LinkDialer : IAsyncDisposable
 
     private async Task DialAsync(Target target)
     {
-        string? failure = null;
+        (string? failure, bool isOfTls) = (null, false);
         try
         {
             await Pipeline.ExecuteAsync(token => AttemptAsync(target, token), _stopping.Token).ConfigureAwait(false);
@@ -253,10 +264,10 @@ internal sealed partial class LinkDialer : IAsyncDisposable
         }
         catch (Exception e)
         {
-            failure = e.Message;
+            (failure, isOfTls) = (e.Message, TlsFailure.IsIn(e));
         }
 
-        Ended(target, failure);
+        Ended(target, failure, isOfTls);
     }
 
     private async ValueTask AttemptAsync(Target target, CancellationToken token)
@@ -318,12 +329,18 @@ internal sealed partial class LinkDialer : IAsyncDisposable
         }
 
         link.Introducer = introducer;
+        long openedAt = link.HeardAt;
         FramedConnection connection = osi is null
             ? FramedConnection.Start(carrier, Sink!, new FramedConnectionOptions { Tag = link })
             : _table.Osi.OpenLink(link, carrier, osi);
         try
         {
             Refusal? refusal = await link.Greeted.Task.WaitAsync(token).ConfigureAwait(false);
+            if (refusal is { Code: RefusalCode.NodeUnreachable } && link.HeardAt == openedAt && osi is null)
+            {
+                await ThrowIfOfTlsAsync(node, address, refusal, token).ConfigureAwait(false);
+            }
+
             FollowAnswer(link, address);
             Judge(node, address, refusal);
         }
@@ -331,6 +348,23 @@ internal sealed partial class LinkDialer : IAsyncDisposable
         {
             connection.Close($"{node} did not answer at {address} in time.");
             throw;
+        }
+    }
+
+    /// <summary>A node closes a connection silently if it rejects the caller, but also while it starts.</summary>
+    private async Task ThrowIfOfTlsAsync(NodeName node, string address, Refusal refusal, CancellationToken token)
+    {
+        if (_credentials is not null)
+        {
+            throw TlsFailure.Of($"{node} at {address}: {refusal.Text}");
+        }
+
+        if (FailureOf(node) is not null
+            && await TlsFailure.IsRequiredAtAsync("tcp:" + address, token).ConfigureAwait(false))
+        {
+            throw TlsFailure.Of(
+                $"{node} requires TLS at {address}, and this node has no certificate: create one with 'ccrctl node "
+                + "init NAME'.");
         }
     }
 
@@ -360,7 +394,7 @@ internal sealed partial class LinkDialer : IAsyncDisposable
         static bool IsOsi(string address) => ListenAddresses.OsiPart(address) is not null;
     }
 
-    private void Ended(Target target, string? failure)
+    private void Ended(Target target, string? failure, bool isOfTls)
     {
         lock (_lock)
         {
@@ -368,6 +402,7 @@ internal sealed partial class LinkDialer : IAsyncDisposable
             bool up = _table.To(target.Node, ownOnly: true) is not null;
             if (failure is not null && !up)
             {
+                target.IsOfTls = isOfTls;
                 Failed(target, failure);
             }
             else if (!up && (target.Askers.Count > 0 || target.Messages.Count > 0))

@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
 using Ccr.Protocol;
 
 namespace Ccr.Transport;
@@ -14,7 +15,7 @@ internal sealed class TlsCarrier : Carrier
     private readonly Socket _socket;
     private readonly CipherStream _cipher;
     private readonly SslStream _tls;
-    private bool _awaitsFirst;
+    private volatile bool _awaitsFirst;
     private volatile bool _isWithdrawn;
 
     private TlsCarrier(Socket socket, CipherStream cipher, SslStream tls, PeerValidator judge, bool called)
@@ -70,6 +71,11 @@ internal sealed class TlsCarrier : Carrier
                 error = _cipher.TrySendGathered();
             }
 
+            if (_awaitsFirst && IsReset(error))
+            {
+                (sent, error) = (octets.Length, SocketError.Success); // the first receive reports it, with the cause
+            }
+
             return error;
         }
         catch (Exception e) when (e is ObjectDisposedException or IOException)
@@ -100,17 +106,22 @@ internal sealed class TlsCarrier : Carrier
 
             if (received == 0 && _awaitsFirst)
             {
-                throw new SocketException((int)SocketError.ConnectionRefused, TurnedAway());
+                throw TurnedAway("");
             }
 
             _awaitsFirst = false;
             return received;
         }
+        catch (Exception e) when (_awaitsFirst && !_isWithdrawn
+            && (e.InnerException ?? e) is SocketException broken && IsReset(broken.SocketErrorCode))
+        {
+            throw TurnedAway(""); // the peer has not read what was sent
+        }
         catch (Exception e) when (e is IOException or AuthenticationException)
         {
             // A peer on .NET 11 rejects a certificate with a TLS alert.
             throw _isWithdrawn ? Withdrawn() : e.InnerException as SocketException ?? (_awaitsFirst
-                ? new SocketException((int)SocketError.ConnectionRefused, $"{TurnedAway()}: {Reason(e)}")
+                ? TurnedAway($": {Reason(e)}")
                 : new SocketException((int)SocketError.ConnectionAborted, $"{e.Message} {e.InnerException?.Message}"));
         }
     }
@@ -173,15 +184,25 @@ internal sealed class TlsCarrier : Carrier
                 throw;
             }
 
-            string why = judge.Objection ?? $"its TLS handshake is not that of a node ({Reason(e)})";
+            string why = judge.Objection ?? (e is AuthenticationException
+                ? $"its TLS handshake is not that of a node ({Reason(e)}); it may have no certificate"
+                : $"its TLS handshake did not complete ({Reason(e)})");
             throw new IOException(why, e);
         }
     }
 
     /// <summary>Under TLS 1.3 our certificate is judged when we have greeted each other already.</summary>
-    private string TurnedAway() =>
-        $"{Peer.Node} closed the connection without a response; it may not trust this node "
-        + "('ccrctl node trust FILE' there)";
+    private SocketException TurnedAway(string detail)
+    {
+        string why = _tls.LocalCertificate is X509Certificate2 own
+            && (DateTime.Now < own.NotBefore || DateTime.Now > own.NotAfter)
+                ? $"this node's certificate is only valid from {own.NotBefore:yyyy-MM-dd} to {own.NotAfter:yyyy-MM-dd}"
+                : "it may not trust this node ('ccrctl node trust FILE' there)";
+        return new(
+            (int)SocketError.ConnectionRefused, $"{Peer.Node} closed the connection without a response; {why}{detail}");
+    }
+
+    private static bool IsReset(SocketError error) => error is SocketError.ConnectionReset or SocketError.Shutdown;
 
     private static string Reason(Exception e) => Printable.Clause((e.InnerException ?? e).Message);
 }
