@@ -75,6 +75,14 @@ groups:
           runbook: TROUBLESHOOTING.md#transactions-failing
           runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#transactions-failing{{ end }}"
 
+      - alert: CcrBlocker
+        expr: ccr:problems{ccr_kind="blocker"} > 0
+        labels: { severity: "{{ $labels.ccr_severity }}" }
+        annotations:
+          summary: "{{ $labels.ccr_node }}: A transaction keeps a lock that others fail on."
+          runbook: TROUBLESHOOTING.md#blocker
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#blocker{{ end }}"
+
       - alert: CcrInDoubt
         expr: ccr:problems{ccr_kind="in-doubt"} > 0
         labels: { severity: "{{ $labels.ccr_severity }}" }
@@ -167,6 +175,24 @@ groups:
             $labels.ccr_node $labels.ccr_kind | query }} Peer: {{ .Labels.ccr_subject }}.{{ end }}
           runbook: TROUBLESHOOTING.md#peer-unreachable
           runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#peer-unreachable{{ end }}"
+
+      - alert: CcrPortUnreachable
+        expr: ccr:problems{ccr_kind="port-unreachable"} > 0
+        for: 1m
+        labels: { severity: "{{ $labels.ccr_severity }}" }
+        annotations:
+          summary: "{{ $labels.ccr_node }}: A port of a peer is closed."
+          runbook: TROUBLESHOOTING.md#port-unreachable
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#port-unreachable{{ end }}"
+
+      - alert: CcrCertificateRejected
+        expr: ccr:problems{ccr_kind="certificate-rejected"} > 0
+        for: 1m
+        labels: { severity: "{{ $labels.ccr_severity }}" }
+        annotations:
+          summary: "{{ $labels.ccr_node }}: A node does not accept its peer's certificate."
+          runbook: TROUBLESHOOTING.md#certificate-rejected
+          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#certificate-rejected{{ end }}"
 
       - alert: CcrLogSpace
         expr: ccr:problems{ccr_kind="log-space"} > 0

@@ -12,9 +12,8 @@ internal sealed class AdoptionHealth(Adoption adoption) : IHealthSource
     {
         foreach ((string node, string reason) in adoption.Failing)
         {
-            findings.Add(new HealthProblem(
-                ProblemKinds.TakeoverFailed, HealthLevel.Critical, node,
-                $"The log of {node} cannot be recovered. {reason}", findings.Ccrctl("orphans")));
+            findings.Add(ProblemTable.TakeoverFailed.Of(
+                node, $"The log of {node} cannot be recovered. {reason}", findings.Ccrctl("orphans")));
         }
 
         return Task.WhenAll(adoption.Adopted.Select(async adopted =>

@@ -1,6 +1,5 @@
 using Ccr.Client;
 using Ccr.Protocol;
-using Ccr.Protocol.Messages;
 using Ccr.Transport;
 
 namespace Ccr.CcrManager.Health;
@@ -38,9 +37,8 @@ internal sealed class CertificateHealth(NodeCredentials credentials, string? app
             if (warning is not null)
             {
                 bool isUrgent = (end - now).TotalDays < HealthLimits.CertificateCriticalDays;
-                findings.Add(new HealthProblem(
-                    ProblemKinds.CertificateExpiry, isUrgent ? HealthLevel.Critical : HealthLevel.Warning, name,
-                    warning, CommandFor(name)));
+                ProblemRow row = isUrgent ? ProblemTable.CertificateEndsThisWeek : ProblemTable.CertificateExpiry;
+                findings.Add(row.Of(name, warning, CommandFor(name)));
             }
         }
 

@@ -113,8 +113,7 @@ internal sealed class HealthMonitor(Func<HealthFindings> begin, TimeProvider tim
             if (_isStopped)
             {
                 findings = begin();
-                findings.Add(new HealthProblem(
-                    ProblemKinds.ManagerFailed, HealthLevel.Critical, "", "The manager has stopped.", ""));
+                findings.Add(ProblemTable.ManagerFailed.Of("", "The manager has stopped.", ""));
             }
         }
 

@@ -1,7 +1,6 @@
 using Ccr.AtomicActionLog;
 using Ccr.AtomicActions.Contract;
 using Ccr.Client;
-using Ccr.Protocol.Messages;
 
 namespace Ccr.CcrManager.Health;
 
@@ -23,15 +22,13 @@ internal sealed class LogHealth(IAtomicActionLog log, LogFeed feed, DiskWatch? d
         string use = $"Unfinished transactions use {HealthLimits.Size(bytes)} of {HealthLimits.Size(limit)}.";
         if (feed.IsFull)
         {
-            findings.Add(new HealthProblem(
-                ProblemKinds.LogFull, HealthLevel.Critical, "",
-                $"The transaction log is full, so new transactions are rejected. {use}", findings.Ccrctl("list")));
+            findings.Add(ProblemTable.LogFull.Of(
+                "", $"The transaction log is full, so new transactions are rejected. {use}", findings.Ccrctl("list")));
         }
         else if (bytes > limit / 100 * HealthLimits.LogWarningPercent)
         {
-            findings.Add(new HealthProblem(
-                ProblemKinds.LogSpace, HealthLevel.Warning, "", $"The transaction log is nearly full. {use}",
-                findings.Ccrctl("list")));
+            findings.Add(ProblemTable.LogSpace.Of(
+                "", $"The transaction log is nearly full. {use}", findings.Ccrctl("list")));
         }
 
         return Task.CompletedTask;

@@ -1,6 +1,5 @@
 using Ccr.CcrManager.Links;
 using Ccr.Client;
-using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
 namespace Ccr.CcrManager.Health;
@@ -20,6 +19,14 @@ internal sealed class PeerHealth(LinkTable links, LinkDialer dialer, CcrManagerO
         return Task.CompletedTask;
     }
 
+    /// <summary>The nodes that should be running.</summary>
+    public IEnumerable<NodeName> Expected()
+    {
+        NodeName[] known = [.. links.Book.Known.Select(one => one.Identity.Node)];
+        return known.Union(options.PeerAddresses().Keys).Except(links.Book.Retired)
+            .Where(node => !MayGoAway(node, known));
+    }
+
     private void Check(HealthFindings findings)
     {
         HashSet<NodeName> linked =
@@ -35,9 +42,8 @@ internal sealed class PeerHealth(LinkTable links, LinkDialer dialer, CcrManagerO
             else if ((wanted.Contains(node) || !MayGoAway(node, known)) && dialer.FailureOf(node) is { } why)
             {
                 findings.Read(ReadingNames.PeerUp, node.Value, 0);
-                findings.Add(new HealthProblem(
-                    ProblemKinds.PeerUnreachable, HealthLevel.Warning, node.Value,
-                    $"The node {node} cannot be reached. {why}", findings.Ccrctl("status")));
+                findings.Add(ProblemTable.PeerUnreachable.Of(
+                    node.Value, $"The node {node} cannot be reached. {why}", findings.Ccrctl("status")));
             }
         }
 
@@ -45,9 +51,8 @@ internal sealed class PeerHealth(LinkTable links, LinkDialer dialer, CcrManagerO
         {
             if (partner is { RecentFailure: { } why, Identity.Node.Value: var name })
             {
-                findings.Add(new HealthProblem(
-                    ProblemKinds.PeerUnreachable, HealthLevel.Warning, name,
-                    $"The last call to the partner {name} failed. {why}", findings.Ccrctl("status")));
+                findings.Add(ProblemTable.PeerUnreachable.Of(
+                    name, $"The last call to the partner {name} failed. {why}", findings.Ccrctl("status")));
             }
         }
     }

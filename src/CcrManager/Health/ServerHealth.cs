@@ -1,6 +1,5 @@
 using Ccr.CcrManager.Sessions;
 using Ccr.Client;
-using Ccr.Protocol.Messages;
 
 namespace Ccr.CcrManager.Health;
 
@@ -21,13 +20,9 @@ internal sealed class ServerHealth(ServerRegistry servers, NodeLayout layout) : 
         if (servers.AbsentMs("files") is >= HealthLimits.PreparedMs and long ageMs
             && File.Exists(Path.Combine(layout.FilesStateDirectory, "manager")))
         {
-            findings.Add(new HealthProblem(
-                ProblemKinds.ServerLost, HealthLevel.Warning, "files",
-                $"This node has had a file Server, and none has been connected for {HealthLimits.Age(ageMs)}.",
-                findings.Ccrctl("status"))
-            {
-                AgeMs = ageMs,
-            });
+            findings.Add(ProblemTable.FileServerAbsent.Of(
+                "files", $"This node has had a file Server, and none has been connected for {HealthLimits.Age(ageMs)}.",
+                findings.Ccrctl("status"), ageMs));
         }
 
         return Task.WhenAll(servers.Watched().Select(one => CheckAsync(findings, one, cancellation)));
@@ -60,13 +55,10 @@ internal sealed class ServerHealth(ServerRegistry servers, NodeLayout layout) : 
     {
         if (server.Kind == "files" || ageMs < MissedForMs)
         {
-            findings.Add(new HealthProblem(
-                ProblemKinds.ServerLost, HealthLevel.Critical, server.Name,
+            findings.Add(ProblemTable.ServerLost.Of(
+                server.Name,
                 $"The Server {server.Name} ({server.Kind}) ended unexpectedly {HealthLimits.Age(ageMs)} ago.",
-                findings.Ccrctl("status"))
-            {
-                AgeMs = ageMs,
-            });
+                findings.Ccrctl("status"), ageMs));
         }
     }
 }

@@ -32,8 +32,7 @@ internal sealed class TransactionHealth(LaneSet lanes, ManagerFailure failure, P
             whyNot = failure.Reason ?? "The manager does not answer in time. It is overloaded, or its disk hangs.";
         }
 
-        findings.Add(
-            new HealthProblem(ProblemKinds.ManagerFailed, HealthLevel.Critical, "", whyNot, findings.Ccrctl("status")));
+        findings.Add(ProblemTable.ManagerFailed.Of("", whyNot, findings.Ccrctl("status")));
     }
 
     private static Answer Ask(LaneHost lane, ILaneCore core) => new(

@@ -49,13 +49,9 @@ internal sealed class Drain(SessionTable sessions, Action changed, TimeProvider 
             return;
         }
 
-        findings.Add(new HealthProblem(
-            ProblemKinds.Draining, HealthLevel.Warning, "",
-            $"The node rejects new transactions, because {order.Operator} has drained it.",
-            findings.Ccrctl("drain --cancel"))
-        {
-            AgeMs = (long)time.GetElapsedTime(order.At).TotalMilliseconds,
-        });
+        findings.Add(ProblemTable.Draining.Of(
+            "", $"The node rejects new transactions, because {order.Operator} has drained it.",
+            findings.Ccrctl("drain --cancel"), (long)time.GetElapsedTime(order.At).TotalMilliseconds));
         await Task.WhenAll(sessions.Clients.Where(one => one.HasLeased)
             .Select(one => QueryClientAsync(findings, one, cancellation))).ConfigureAwait(false);
     }

@@ -77,8 +77,7 @@ internal sealed record StoreInfo(string Name, string Place)
 
     public SlotReason Down(IOException? failure) => new(DownKind, Place, failure?.Message);
 
-    public HealthProblem Unreachable(SlotReason why) =>
-        new(ProblemKinds.StoreUnreachable, HealthLevel.Critical, Name, why.ToString(), Command);
+    public HealthProblem Unreachable(SlotReason why) => ProblemTable.StoreUnreachable.Of(Name, why.ToString(), Command);
 }
 
 /// <summary>The state of a slot. A process that claims a slot prefers the first three, in this order.</summary>

@@ -33,9 +33,8 @@ internal static class OutboxCheck
             }
             catch (CommandFailedException e)
             {
-                findings.Add(new(
-                    ProblemKinds.CheckFailed, HealthLevel.Unknown, name,
-                    $"The outbox in {name} was not checked. {e.Message}", ""));
+                findings.Add(
+                    ProblemTable.CheckFailed.Of(name, $"The outbox in {name} was not checked. {e.Message}", ""));
             }
         }
     }

@@ -1,5 +1,6 @@
 using System.Data.Common;
 using System.Runtime.InteropServices;
+using Ccr.Client;
 using Ccr.Client.Settings;
 using Ccr.Os;
 using Ccr.Protocol;
@@ -191,7 +192,15 @@ internal sealed class ReadOnlyDatabase : IAsyncDisposable
                     $"The database {Name} has no log store. A replica's startup log names the database that has it.")
                 : new CommandFailedException(
                     e is DbException { SqlState: ['4', '2', ..] } ? ExitCodes.Refused : ExitCodes.Unreachable,
-                    $"{_subject} cannot be {verb}. {Printable.Clause(e.Message.ReplaceLineEndings(" "))}.");
+                    $"{_subject} cannot be {verb}. {Printable.Clause(e.Message.ReplaceLineEndings(" "))}."
+                    + (DatabaseErrors.IsSessionLimit(e) ? SessionLimitAdvice : ""));
         }
     }
+
+    private string SessionLimitAdvice => " The server has no free connection for this user, so transactions may fail "
+        + "too. An administrator has reserved connections, and sees who holds the others with '"
+        + (Kind.Name == ConnectionUrl.PostgreSql
+            ? "SELECT usename, application_name, count(*) FROM pg_stat_activity GROUP BY 1, 2"
+            : "SHOW PROCESSLIST")
+        + "'. Make the applications' pools smaller, or raise max_connections or the user's limit.";
 }

@@ -1,4 +1,3 @@
-using System.Buffers.Text;
 using Ccr.Ccrctl.Messages;
 using Ccr.Client;
 using Ccr.Client.Settings;
@@ -48,12 +47,12 @@ internal static class StoreCheck
         HealthFindings findings = new(store.Name, null);
         if (slots.Length == 0)
         {
-            findings.Add(new HealthProblem(ProblemKinds.CheckFailed, HealthLevel.Unknown, store.Name, NoSlots, ""));
+            findings.Add(ProblemTable.CheckFailed.Of(store.Name, NoSlots, ""));
         }
 
         await AddForeignAsync(findings, databases, shown, cancel);
         AddDatabases(findings, databases, branches, slots);
-        ILookup<string, string> rejections = slots.SelectMany(one => ReportOf(one.Slot, one.Liveness))
+        ILookup<string, string> rejections = slots.SelectMany(one => ReportedProblems.Of(one.Slot, one.Liveness))
             .Where(one => one.Kind == ProblemKinds.StoreDegraded).ToLookup(one => one.Node, one => $" {one.Cause}");
         HashSet<string> running =
             [.. slots.Where(one => one.Liveness == StoreStatus.Alive).Select(one => one.Slot.Application)];
@@ -68,7 +67,7 @@ internal static class StoreCheck
             findings.Include(OfSlot(slot, liveness, branches, rejections[slot.Row.Node].FirstOrDefault(), nextStep));
         }
 
-        ConsumerEntries.Report(findings, slots.SelectMany(one => ReportOf(one.Slot, one.Liveness)));
+        ReportedProblems.Add(findings, slots);
         NodeHealth report = findings.ToReport();
         HealthFindings all = new(store.Name, null);
         all.Include(report with
@@ -152,21 +151,17 @@ internal static class StoreCheck
 
         if (slot.Note is { } note && (slot.Row.Status != SlotRow.Free || slot.Damage is not null))
         {
-            findings.Add(new HealthProblem(
-                ProblemKinds.StoreDegraded, HealthLevel.Critical, node,
-                $"The slot {node} needs an operator: {note}. In a clone, add --discard.",
+            findings.Add(ProblemTable.StoreNeedsOperator.Of(
+                node, $"The slot {node} needs an operator: {note}. In a clone, add --discard.",
                 findings.Ccrctl($"recover --slot {ShellWord.Quoted(node)}")));
         }
 
-        ReportOf(slot, liveness).Where(one => one is { Kind: ProblemKinds.TransactionsFailing }
-            or { Kind: ProblemKinds.StoreDegraded, Node: "" }).ToList().ForEach(findings.Add);
         bool isAbandoned = liveness != StoreStatus.Alive && slot.Row.Status != SlotRow.Free;
         if (isAbandoned)
         {
-            findings.Add(new HealthProblem(
-                rejection is null ? ProblemKinds.TakeoverPending : ProblemKinds.TakeoverFailed,
-                HealthLevel.Warning, node,
-                $"The replica of {node} is {liveness}, and no other replica has taken its slot over yet."
+            ProblemRow row = rejection is null ? ProblemTable.TakeoverPending : ProblemTable.TakeoverFailedInStoreCheck;
+            findings.Add(row.Of(
+                node, $"The replica of {node} is {liveness}, and no other replica has taken its slot over yet."
                 + (rejection ?? nextStep),
                 findings.Ccrctl("status")));
         }
@@ -188,14 +183,6 @@ internal static class StoreCheck
             Readings = [.. report.Readings.Where(one => one.Name is ReadingNames.InDoubt or ReadingNames.Damaged)],
         };
     }
-
-    /// <summary>What only a living replica can tell: failures, lost writes, consumers, and why a slot waits.</summary>
-    private static IEnumerable<HealthProblem> ReportOf(StoredSlot slot, string liveness) =>
-        liveness == StoreStatus.Alive && slot.Row.State.GetValueOrDefault(ReplicaReport.StateName) is { } stored
-        && Base64.IsValid(stored)
-        && ReplicaReport.Decode(Convert.FromBase64String(stored), slot.Row.Owner) is { } report
-            ? report.ProblemsAt(slot.Row.Node)
-            : [];
 
     private sealed record Branch(string Database, PreparedBranch Found, long AgeMs)
     {

@@ -48,8 +48,8 @@ internal sealed partial class DiskWatch : IDisposable
         if (last.Level != HealthLevel.Ok)
         {
             bool isFull = last.Level == HealthLevel.Critical;
-            findings.Add(new HealthProblem(
-                isFull ? ProblemKinds.DiskFull : ProblemKinds.DiskSpace, last.Level, last.Subject,
+            findings.Add((isFull ? ProblemTable.DiskFull : ProblemTable.DiskSpace).Of(
+                last.Subject,
                 $"The disk of {last.Subject} is {(isFull ? "full" : "nearly full")}: {last.Space} are free.",
                 $"{(Platform.IsWindows ? "dir" : "df -h")} {ShellWord.Quoted(last.Subject)}"));
         }

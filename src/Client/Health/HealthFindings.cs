@@ -26,7 +26,7 @@ internal sealed class HealthFindings(string node, string? directory)
 
     /// <summary>Records that a check could not run.</summary>
     public void Failed(string subject, string cause) =>
-        Add(new HealthProblem(ProblemKinds.CheckFailed, HealthLevel.Unknown, subject, cause, Ccrctl("status")));
+        Add(ProblemTable.CheckFailed.Of(subject, cause, Ccrctl("status")));
 
     /// <summary>Records a value. Several values of one name and subject are combined.</summary>
     public void Read(string name, string subject, long value)
@@ -52,6 +52,22 @@ internal sealed class HealthFindings(string node, string? directory)
         {
             Read(reading.Name, reading.Subject, reading.Value);
         }
+    }
+
+    /// <summary>Joins the reports of several nodes. The same problem at two nodes is listed for each.</summary>
+    public static NodeHealth Merge(IReadOnlyList<NodeHealth> reports)
+    {
+        HealthFindings all = new(string.Join(", ", reports.Select(one => one.Node).Distinct()), null);
+        reports.ToList().ForEach(one => all.Include(one with { Problems = [] }));
+        return all.ToReport() with
+        {
+            Problems =
+            [
+                .. reports.SelectMany(report => report.Problems.Select(
+                        one => one.Node.Length == 0 ? one with { Node = report.Node } : one))
+                    .DistinctBy(one => (one.Kind, one.Subject, one.Node, one.Cause)).OrderBy(one => Rank(one.Level)),
+            ],
+        };
     }
 
     public NodeHealth ToReport()

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Ccr.Protocol.Messages;
 
 namespace Ccr.Client;
 
@@ -14,18 +13,15 @@ internal static class HealthLimits
     /// <summary>A branch that is prepared this long is a problem. An ordinary commit or takeover takes less.</summary>
     public const int PreparedMs = 20_000;
 
+    /// <summary>A closed port, a missing Server or a blocker is a problem after this time.</summary>
+    public const int LastingMs = 20_000;
+
     public const int LogWarningPercent = 80, CertificateCriticalDays = 7;
 
     /// <summary>A disk is low when it is below both limits.</summary>
     public const long DiskLowPercent = 10, DiskLowBytes = 1L << 30;
 
     public const long DiskFullBytes = 1L << 20;
-
-    private const int LocksCriticalMs = 60_000;
-
-    /// <summary>The severity of a transaction or a branch that has held locks for this long.</summary>
-    public static HealthLevel LevelOf(long ageMs) =>
-        ageMs >= LocksCriticalMs ? HealthLevel.Critical : HealthLevel.Warning;
 
     public static string Age(long ms) => ms switch
     {

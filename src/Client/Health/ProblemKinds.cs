@@ -10,9 +10,12 @@ internal static class ProblemKinds
     public const string PreparedBranches = "prepared-branches";
     public const string OrphanedBranches = "orphaned-branches";
     public const string ForeignBranches = "foreign-branches";
+    public const string Blocker = "blocker";
     public const string TransactionsFailing = "transactions-failing";
     public const string DatabaseUnreachable = "database-unreachable";
     public const string PeerUnreachable = "peer-unreachable";
+    public const string PortUnreachable = "port-unreachable";
+    public const string CertificateRejected = "certificate-rejected";
     public const string LogSpace = "log-space";
     public const string LogFull = "log-full";
     public const string DiskSpace = "disk-space";
@@ -43,7 +46,7 @@ internal static class ProblemKinds
         PeerUnreachable, LogSpace, LogFull, DiskSpace, DiskFull, CertificateExpiry, ArtemisUnprotected,
         StoreUnreachable, StoreDegraded, TakeoverFailed, ServerLost, Draining, ManagerFailed, CheckFailed,
         ForeignBranches, TransactionsFailing, OutboxBacklog, DeadLetters, MessagesHeld, ConsumerWaiting, MessagesParked,
-        HandlerHung,
+        HandlerHung, PortUnreachable, CertificateRejected, Blocker,
     ];
 
     /// <summary>True if a node with this problem cannot take new transactions.</summary>

@@ -24,39 +24,35 @@ internal static class TransactionProblems
             findings.Read(ReadingNames.InDoubtAgeMs, "", ageMs);
         }
 
-        Add(ProblemKinds.InDoubt, Select(stuck, IsInDoubt), null, findings.Ccrctl("list --held"), one =>
+        Add(ProblemTable.InDoubt, Select(stuck, IsInDoubt), findings.Ccrctl("list --held"), one =>
             $"is in doubt and holds its locks: {Name(one)} waits for the decision of "
             + $"{one.Superior?.Value ?? "its Server"}. {one.Note}");
-        Add(ProblemKinds.Unconfirmed, unconfirmed, null, findings.Ccrctl("list"), one =>
+        Add(ProblemTable.Unconfirmed, unconfirmed, findings.Ccrctl("list"), one =>
             $"is not finished at all participants: {Name(one)}. {one.Note}");
-        Add(ProblemKinds.HeuristicDamage, damaged, HealthLevel.Critical, findings.Ccrctl("list --held"), one =>
+        Add(ProblemTable.HeuristicDamage, damaged, findings.Ccrctl("list --held"), one =>
             $"has heuristic damage: {one.Action} may have another outcome at {one.Damages[0].Node}. "
             + one.Damages[0].Text);
-        Add(ProblemKinds.Quarantined, quarantined, HealthLevel.Critical, findings.Ccrctl("list --held"), one =>
+        Add(ProblemTable.Quarantined, quarantined, findings.Ccrctl("list --held"), one =>
             $"is quarantined and holds its locks: {one.Action} has caused an internal error.");
 
-        void Add(string kind, ActionStatus[] all, HealthLevel? level, string command, Func<ActionStatus, string> why)
+        void Add(ProblemRow row, ActionStatus[] all, string command, Func<ActionStatus, string> why)
         {
             if (all is [var first, ..])
             {
                 string cause = $"A transaction {why(first)}".TrimEnd()
                     + (all.Length > 1 ? $" It is the oldest of {all.Length}." : "");
-                findings.Add(new HealthProblem(kind, level ?? HealthLimits.LevelOf(first.AgeMs), "", cause, command)
-                {
-                    Count = all.Length,
-                    AgeMs = first.AgeMs,
-                });
+                findings.Add(row.Of("", cause, command, first.AgeMs) with { Count = all.Length });
             }
         }
     }
 
     /// <summary>Reports branches that have been prepared for too long.</summary>
     /// <param name="findings">Gets the problem.</param>
-    /// <param name="kind">Prepared branches of a running manager, or orphaned ones.</param>
+    /// <param name="row">Prepared branches of a running manager, or orphaned ones.</param>
     /// <param name="database">The database that has the branches.</param>
     /// <param name="old">The branches, each with its age and a sentence about its likely cause.</param>
     public static void AddBranches(
-        this HealthFindings findings, string kind, string database,
+        this HealthFindings findings, ProblemRow row, string database,
         IReadOnlyList<(string Name, long AgeMs, string Why)> old)
     {
         if (old.Count == 0)
@@ -68,11 +64,7 @@ internal static class TransactionProblems
         string cause = $"A branch has been prepared in the database {database} for {HealthLimits.Age(ageMs)} or more, "
             + $"and holds its locks: {name}. {why}" + (old.Count > 1 ? $" It is the oldest of {old.Count}." : "");
         string command = findings.Ccrctl($"orphans --database {ShellWord.Quoted(database)}");
-        findings.Add(new HealthProblem(kind, HealthLimits.LevelOf(ageMs), database, cause, command)
-        {
-            Count = old.Count,
-            AgeMs = ageMs,
-        });
+        findings.Add(row.Of(database, cause, command, ageMs) with { Count = old.Count });
     }
 
     private static bool IsInDoubt(ActionStatus action) =>

@@ -140,8 +140,8 @@ internal sealed class TransactionJournal(TimeProvider time, Func<string?>? route
     {
         FailureReason reason = failures.Select(one => one.Reason).GroupBy(one => (one.Subject, one.Code))
             .MaxBy(same => same.Count())!.Last();
-        findings.Add(new HealthProblem(
-            ProblemKinds.TransactionsFailing, isCritical ? HealthLevel.Critical : HealthLevel.Warning, reason.Subject,
+        findings.Add((isCritical ? ProblemTable.AllTransactionsFailing : ProblemTable.TransactionsFailing).Of(
+            reason.Subject,
             $"{howMany} The most frequent reason{(reason.Subject.Length > 0 ? $" is at {reason.Subject}" : "")}: "
             + $"{Printable.Clause(reason.Detail.ReplaceLineEndings(" "))}.",
             ""));

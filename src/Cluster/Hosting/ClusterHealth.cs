@@ -34,13 +34,13 @@ internal sealed class ClusterHealth(ClusterStore store) : IHealthSource
         if (trouble is not null)
         {
             yield return beat.LastingFailure is null
-                ? new(ProblemKinds.StoreDegraded, HealthLevel.Warning, Subject, trouble, "cluster")
-                : new(ProblemKinds.StoreUnreachable, HealthLevel.Critical, Subject, trouble, "cluster");
+                ? ProblemTable.StoreDegraded.Of(Subject, trouble, "cluster")
+                : ProblemTable.StoreUnreachable.Of(Subject, trouble, "cluster");
         }
 
         foreach (string warning in Warnings().OfType<string>().Where(one => one != trouble))
         {
-            yield return new(ProblemKinds.StoreDegraded, HealthLevel.Warning, Subject, warning, "cluster");
+            yield return ProblemTable.StoreDegraded.Of(Subject, warning, "cluster");
         }
 
         IEnumerable<(string Node, string? Why)> failed =
@@ -52,7 +52,7 @@ internal sealed class ClusterHealth(ClusterStore store) : IHealthSource
         ];
         foreach ((string node, string? why) in failed.Where(one => one.Why is not null))
         {
-            yield return new(ProblemKinds.TakeoverFailed, HealthLevel.Critical, node, why!, "cluster");
+            yield return ProblemTable.TakeoverFailed.Of(node, why!, "cluster");
         }
     }
 
@@ -122,12 +122,10 @@ internal sealed class ClusterHealth(ClusterStore store) : IHealthSource
     {
         foreach (Mvccpb.KeyValue row in store.Cluster.Read(Ops.GetAll(store.Cluster.Keys.Lost(""))).Rows(0))
         {
-            findings.Add(new HealthProblem(
-                ProblemKinds.ServerLost,
-                HealthLevel.Warning,
+            findings.Add(ProblemTable.MemberTakenOver.Of(
                 row.Name(),
                 $"{row.Name()} is down, and {row.Value.ToStringUtf8()} has taken over its log. What a file Server on "
-                + "its machine had promised waits for that machine.",
+                + "its machine had prepared waits for that machine.",
                 findings.Ccrctl("cluster")));
         }
     }

@@ -143,9 +143,7 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
             why = $"The manager does not answer: {Printable.Clause(e.Message)}.";
         }
 
-        findings.Add(new HealthProblem(
-            ProblemKinds.ManagerFailed, HealthLevel.Critical, "", why,
-            parts.IsEmbedded ? "" : "ccrctl service status"));
+        findings.Add(ProblemTable.ManagerFailed.Of("", why, parts.IsEmbedded ? "" : "ccrctl service status"));
         return null;
     }
 

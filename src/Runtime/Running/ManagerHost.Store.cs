@@ -246,7 +246,7 @@ internal sealed partial class ManagerHost
             string text = $"The log of {options.Application} is in {store.Info.Place}, which other machines cannot "
                 + $"recover, because {choice.Reason}. Create the log tables (docs/DBA.md), or choose a "
                 + "directory with UseLog. The script comes from 'ccrctl sql ENGINE --user USER'.";
-            FallbackProblem = new(ProblemKinds.StoreDegraded, HealthLevel.Warning, store.Info.Name, text, "");
+            FallbackProblem = ProblemTable.StoreDegraded.Of(store.Info.Name, text, "");
             HostingLog.LogFellBack(_setup.Logger, text);
         }
     }

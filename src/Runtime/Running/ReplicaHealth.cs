@@ -48,13 +48,7 @@ internal sealed class ReplicaHealth(CcrSetup setup, SlotRunner? runner, RunningC
     public async Task CheckAsync(HealthFindings findings, CancellationToken cancellation)
     {
         Journal.Check(findings);
-        if (setup.Network?.WhyUnreachable is { } why)
-        {
-            findings.Add(new HealthProblem(
-                ProblemKinds.ServerLost, HealthLevel.Critical, setup.Settings.ServeAs ?? "",
-                $"This replica gets no transactions. {why}", ""));
-        }
-
+        Array.ForEach(Unreachable(), findings.Add);
         await (Messages?.CheckAsync(findings, cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
         if (runner is not { Own.Slot: SharedSlot own, Store: { Heartbeat.Failure: null } store })
         {
@@ -87,6 +81,10 @@ internal sealed class ReplicaHealth(CcrSetup setup, SlotRunner? runner, RunningC
         where report is not null
         select KeyValuePair.Create(slot.Node, report)).ToDictionary();
 
+    private HealthProblem[] Unreachable() => setup.Network?.WhyUnreachable is { } why
+        ? [ProblemTable.ServerLost.Of(setup.Settings.ServeAs ?? "", $"This replica gets no transactions. {why}", "")]
+        : [];
+
     private async Task WatchAsync(ProblemHistory history, CancellationToken stop)
     {
         LogFailures();
@@ -103,7 +101,7 @@ internal sealed class ReplicaHealth(CcrSetup setup, SlotRunner? runner, RunningC
                 HealthFindings ofConsumers = new(slot.Node, null);
                 await consumers.CheckAsync(ofConsumers, stop).ConfigureAwait(false);
                 Publish(slot, [
-                    .. problems, .. (runner.Store as SqlSlotStore)?.SharedProblems ?? [],
+                    .. problems, .. (runner.Store as SqlSlotStore)?.SharedProblems ?? [], .. Unreachable(),
                     .. ConsumerEntries.Of(ofConsumers.ToReport()),
                 ]);
             }

@@ -54,10 +54,9 @@ internal sealed partial class StatusPublisher(CheckpointServerOptions options, s
         findings.Read(ReadingNames.GroupProtected, folder.Name, isProtected ? 1 : 0);
         if (!isProtected)
         {
-            HealthProblem problem = new(
-                ProblemKinds.ArtemisUnprotected, HealthLevel.Warning, folder.Name, status.Why,
-                $"ccrctl artemis status {folder.InShell}");
-            findings.Add(problem with { AgeMs = Math.Max(0, NowMs - status.SinceMs) });
+            findings.Add(ProblemTable.ArtemisUnprotected.Of(
+                folder.Name, status.Why, $"ccrctl artemis status {folder.InShell}",
+                Math.Max(0, NowMs - status.SinceMs)));
         }
     }
 

@@ -20,8 +20,7 @@ internal sealed class DatabaseHealth(DatabaseSet databases, WorkerParts parts, b
     public static void AddUnreachable(HealthFindings findings, string name, string cause)
     {
         findings.Read(ReadingNames.DatabaseUp, name, 0);
-        findings.Add(new HealthProblem(
-            ProblemKinds.DatabaseUnreachable, HealthLevel.Critical, name, cause, findings.Ccrctl("orphans")));
+        findings.Add(ProblemTable.DatabaseUnreachable.Of(name, cause, findings.Ccrctl("orphans")));
     }
 
     /// <summary>
@@ -35,8 +34,8 @@ internal sealed class DatabaseHealth(DatabaseSet databases, WorkerParts parts, b
         findings.Read(ReadingNames.Prepared, name, ownAgesMs.Length);
         findings.Read(ReadingNames.PreparedAgeMs, name, ownAgesMs.Length == 0 ? 0 : ownAgesMs.Max());
         findings.Read(ReadingNames.Orphaned, name, old[false].Count());
-        findings.AddBranches(ProblemKinds.PreparedBranches, name, [.. old[true]]);
-        findings.AddBranches(ProblemKinds.OrphanedBranches, name, [.. old[false]]);
+        findings.AddBranches(ProblemTable.PreparedBranches, name, [.. old[true]]);
+        findings.AddBranches(ProblemTable.OrphanedBranches, name, [.. old[false]]);
     }
 
     /// <summary>

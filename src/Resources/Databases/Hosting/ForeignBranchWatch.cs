@@ -29,7 +29,7 @@ internal sealed class ForeignBranchWatch
             .Select(one => KeyValuePair.Create(one.NativeName, nowMs))
             .Concat(_blockedAtMs.Where(one => nowMs - one.Value < RememberedMs)).DistinctBy(one => one.Key)
             .ToDictionary();
-        findings.AddBranches(ProblemKinds.ForeignBranches, database, [
+        findings.AddBranches(ProblemTable.ForeignBranches, database, [
             .. shown.Where(one => IsOld(one) && _blockedAtMs.ContainsKey(one.NativeName)).Select(one => (
                 one.NativeName, (long)one.Age!.Value.TotalMilliseconds,
                 $"Sessions wait for it. It is not Ccr's, and belongs to the role {one.Owner}."))]);

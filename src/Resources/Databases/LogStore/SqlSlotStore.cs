@@ -144,8 +144,8 @@ internal sealed class SqlSlotStore : ISlotStore, IHealthSource
         return Task.CompletedTask;
     }
 
-    public HealthProblem HealthOf(StoreProblem problem) => new(
-        ProblemKinds.StoreDegraded, HealthLevel.Critical, Info.Name, Reports.TextOf(problem), Info.Command);
+    public HealthProblem HealthOf(StoreProblem problem) =>
+        ProblemTable.StoreNeedsOperator.Of(Info.Name, Reports.TextOf(problem), Info.Command);
 
     public async Task<Dictionary<string, SlotStatus>> ListAsync(CancellationToken cancel)
     {

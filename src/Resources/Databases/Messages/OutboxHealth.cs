@@ -6,10 +6,8 @@ namespace Ccr.Resources.Databases;
 /// <summary>The problems and readings of an outbox, as a replica and ccrctl report them.</summary>
 internal static class OutboxHealth
 {
-    /// <summary>
-    /// The ages at which a backlog is a problem. A takeover, or the restart of a broker, takes seconds.
-    /// </summary>
-    private const int BacklogWarningMs = 10_000, BacklogCriticalMs = 600_000;
+    /// <summary>The age at which a backlog is a problem. A takeover, or the restart of a broker, is shorter.</summary>
+    private const int BacklogWarningMs = 10_000;
 
     /// <param name="findings">Gets the problems and readings.</param>
     /// <param name="name">The outbox's database.</param>
@@ -34,7 +32,7 @@ internal static class OutboxHealth
         if (counts.OldestAgeMs >= BacklogWarningMs)
         {
             Add(
-                ProblemKinds.OutboxBacklog, counts.Waiting,
+                ProblemTable.OutboxBacklog, counts.Waiting,
                 $"The outbox in {name} has {Count(counts.Waiting, "unsent message")}, the oldest for "
                 + $"{HealthLimits.Age(counts.OldestAgeMs)}.{(why is null ? "" : $" {why}.")}",
                 counts.OldestAgeMs);
@@ -43,24 +41,20 @@ internal static class OutboxHealth
         if (counts.Dead > 0)
         {
             Add(
-                ProblemKinds.DeadLetters, counts.Dead,
+                ProblemTable.DeadLetters, counts.Dead,
                 $"The outbox in {name} has {Count(counts.Dead, "dead letter")}, after repeated failures.{blocked}");
         }
 
         if (counts.Held > 0)
         {
             Add(
-                ProblemKinds.MessagesHeld, counts.Held,
+                ProblemTable.MessagesHeld, counts.Held,
                 $"The outbox in {name} holds {Count(counts.Held, "message")} from before a clone, a restore or a "
                 + $"failover. Resend them in production, and discard them in a clone.{blocked}");
         }
 
-        void Add(string kind, long count, string cause, long ageMs = -1) => findings.Add(new HealthProblem(
-            kind, ageMs >= BacklogCriticalMs ? HealthLevel.Critical : HealthLevel.Warning, name, cause, list)
-        {
-            Count = count,
-            AgeMs = ageMs,
-        });
+        void Add(ProblemRow row, long count, string cause, long ageMs = -1) =>
+            findings.Add(row.Of(name, cause, list, ageMs) with { Count = count });
     }
 
     private static string Count(long count, string noun) => count == 1 ? $"1 {noun}" : $"{count} {noun}s";

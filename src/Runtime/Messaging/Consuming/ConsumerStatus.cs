@@ -7,8 +7,6 @@ namespace Ccr.Messaging;
 /// <summary>The state of one consumer. Its own health check and the health report both show it.</summary>
 internal sealed record ConsumerStatus(string Queue, string ErrorQueue)
 {
-    private const int WaitingCriticalMs = 600_000;
-
     public bool IsSubscribed { get; init; }
 
     /// <summary>Why the consumer waits. Null while it works.</summary>
@@ -32,24 +30,19 @@ internal sealed record ConsumerStatus(string Queue, string ErrorQueue)
         string subject = $"The consumer of {Queue}";
         if (WhyWaiting is not null || !IsSubscribed)
         {
-            yield return Problem(
-                ProblemKinds.ConsumerWaiting,
-                WhyWaiting is null ? $"{subject} is not connected." : $"{subject} waits. {WhyWaiting}",
-                level: WaitingMs >= WaitingCriticalMs ? HealthLevel.Critical : HealthLevel.Warning) with
-            {
-                AgeMs = WaitingMs,
-            };
+            yield return ProblemTable.ConsumerWaiting.Of(
+                Queue, WhyWaiting is null ? $"{subject} is not connected." : $"{subject} waits. {WhyWaiting}", "",
+                WaitingMs);
         }
         else if (WhyNotCounted is not null)
         {
-            yield return Problem(
-                ProblemKinds.CheckFailed, $"{subject} cannot be checked. {WhyNotCounted}", level: HealthLevel.Unknown);
+            yield return Problem(ProblemTable.CheckFailed, $"{subject} cannot be checked. {WhyNotCounted}");
         }
 
         if (Hung is [string first, ..])
         {
             yield return Problem(
-                ProblemKinds.HandlerHung,
+                ProblemTable.HandlerHung,
                 $"{subject} has handlers that outlive their transactions: {Hung.Count}. One has the message "
                 + $"{Printable.Of(first)}.", Hung.Count);
         }
@@ -57,7 +50,7 @@ internal sealed record ConsumerStatus(string Queue, string ErrorQueue)
         if (Parked is > 0 and long parked)
         {
             yield return Problem(
-                ProblemKinds.MessagesParked, $"The error queue {ErrorQueue} has messages: {parked}.", parked);
+                ProblemTable.MessagesParked, $"The error queue {ErrorQueue} has messages: {parked}.", parked);
         }
     }
 
@@ -76,6 +69,6 @@ internal sealed record ConsumerStatus(string Queue, string ErrorQueue)
         }
     }
 
-    private HealthProblem Problem(string kind, string cause, long count = 1, HealthLevel level = HealthLevel.Warning) =>
-        new(kind, level, Queue, cause, "") { Count = count };
+    private HealthProblem Problem(ProblemRow row, string cause, long count = 1) =>
+        row.Of(Queue, cause, "") with { Count = count };
 }

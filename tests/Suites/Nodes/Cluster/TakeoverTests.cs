@@ -35,7 +35,7 @@ public sealed class TakeoverTests(ITestOutputHelper output) : NodeTest(output)
 
         Trust("osaka", "kyoto");
         await CommittedAtAsync("osaka");
-        await AtAsync("osaka", "file Server on its machine had promised waits for that machine", "check");
+        await AtAsync("osaka", "file Server on its machine had prepared waits for that machine", "check");
         using HttpClient http = new(new SocketsHttpHandler { UseProxy = false });
         Uri console = new(NodeLayout.ReadAddress(Path.Combine(Layout("kyoto").Root, "http.address"))!);
         await Until.TrueAsync(
