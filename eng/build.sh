@@ -9,4 +9,5 @@ parent=${TMPDIR:-/tmp}
 scratch=$(mktemp -d "$parent/ccr-build.XXXXXX") || exit 2
 own=(env "TMPDIR=$scratch" UseSharedCompilation=true MSBUILDDISABLENODEREUSE=1)
 trap '"${own[@]}" dotnet build-server shutdown --vbcscompiler >/dev/null 2>&1; rm -rf "$scratch"' EXIT
-"${own[@]}" dotnet build "$@"
+# One more worker than cores, because a worker only waits while the compiler or make runs.
+"${own[@]}" dotnet build "-m:$(($(getconf _NPROCESSORS_ONLN) + 1))" "$@"

@@ -234,4 +234,9 @@ internal static partial class ManagerLog
     /// <remarks>Run <c>ccrctl check</c>. Do not restart for a single one.</remarks>
     [LoggerMessage(46, LogLevel.Warning, "A background job has failed, and is repeated: {Job}. {Reason}")]
     public static partial void JobFailed(ILogger logger, string job, string reason);
+
+    /// <summary>A peer is linked, but new connections to one of its ports fail.</summary>
+    /// <remarks>Run <c>ccrctl check</c>. Do not restart a node before it is corrected.</remarks>
+    [LoggerMessage(1940, LogLevel.Warning, "A port of {Node} does not work. {Reason}")]
+    public static partial void PeerPortFails(ILogger logger, string node, string reason);
 }

@@ -31,6 +31,9 @@ internal sealed class CommunicationCoordinator : IAsyncDisposable
     private readonly LinkWatch _linkWatch;
     private readonly ReplicaLinks _replicas;
     private readonly TraceHandler _traces;
+    private readonly PeerHealth _peerHealth;
+    private readonly HealthSurvey _survey;
+    private PortHealth? _ports;
     private FrameListener? _peerListener;
     private FrameListener? _sessionListener;
     private int _isTickingLinks;
@@ -54,7 +57,7 @@ internal sealed class CommunicationCoordinator : IAsyncDisposable
         {
             IsOfSharedStore = home.IsSupervised,
         };
-        location.NeverReached = NeverReached;
+        (location.NeverReached, location.TlsFailureFor) = (NeverReached, TlsFailureFor);
         _replicas = new ReplicaLinks(Links, _dialer, location, registry, options, home, time);
         (location.Replicas, Links.Replicas, Links.ReplacedLogs) = (_replicas, _replicas, new(Links, lanes));
         _traces = new TraceHandler(Self.Node, state.Trace, _dialer.Send, options.TraceTimeoutMs, time);
@@ -71,6 +74,8 @@ internal sealed class CommunicationCoordinator : IAsyncDisposable
         StatusReporter status = new(Links, Sessions, registry, counters, time);
         OperatorHandler operators = new(lanes, Links, _traces, views, Rollbacks, status, state.Held, logger);
         Handlers = new(new ActionNumbers(Self), registry, location, Links, operators, Completions, _linkReceiver.Waits);
+        _peerHealth = new PeerHealth(Links, _dialer, options);
+        _linkReceiver.Survey = Handlers.Survey = _survey = new(Links, _dialer, _peerHealth, home.Membership, time);
         _access = SocketAccess.Of(options.Access);
         SessionReceiver = new SessionReceiver(
             Self, Sessions, lanes, Handlers, new SessionRights(_access, logger), options, time, logger);
@@ -152,11 +157,20 @@ internal sealed class CommunicationCoordinator : IAsyncDisposable
     /// <summary>Adds the checks of peers, Servers and certificates.</summary>
     public void ReportTo(HealthMonitor health)
     {
-        health.Add(new PeerHealth(Links, _dialer, _options));
+        _survey.Health = health;
+        health.Add(_peerHealth);
         health.Add(new ServerHealth(Handlers.Registry, _state.Layout));
         health.Add(_credentials is null
             ? null
             : new CertificateHealth(_credentials, _options.Network?.Certificate?.Directory, _time));
+        if (_options.Network is null) // the replicas of services need only the manager's port
+        {
+            _ports = new PortHealth(
+                Links, Handlers.Location, _options, _credentials, _state.Layout.Tls, _time, _logger);
+            health.Add(_ports);
+            health.Add(new BlockerHealth(Locks));
+            health.Add(new MissedServerHealth(Self.Node, Handlers.Location.Servers, Handlers.Registry, _ports, _time));
+        }
     }
 
     /// <summary>Dials peers, and enforces the timeouts of connections and requests.</summary>
@@ -169,6 +183,7 @@ internal sealed class CommunicationCoordinator : IAsyncDisposable
             _linkWatch.Tick();
             _dialer.Tick();
             Links.Osi.Tick();
+            _ports?.Tick();
             Volatile.Write(ref _isTickingLinks, 0);
         }
 
@@ -180,6 +195,7 @@ internal sealed class CommunicationCoordinator : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _replicas.Dispose();
+        await (_ports?.DisposeAsync() ?? default).ConfigureAwait(false);
         await _dialer.DisposeAsync().ConfigureAwait(false);
         Links.Close(null, $"Node {Self.Node} has stopped.");
         await Links.Osi.DisposeAsync().ConfigureAwait(false);
@@ -192,6 +208,16 @@ internal sealed class CommunicationCoordinator : IAsyncDisposable
         {
             await _peerListener.DisposeAsync().ConfigureAwait(false);
         }
+    }
+
+    /// <summary>A Server whose name begins with a peer's name belongs to that peer. Any peer may have others.</summary>
+    private string? TlsFailureFor(string server)
+    {
+        NodeName[] peers = [.. _options.PeerAddresses().Keys.Union(Links.Book.Known.Select(one => one.Identity.Node))];
+        NodeName[] named = Array.FindAll(peers, node => server.StartsWith($"{node}.", StringComparison.Ordinal));
+        return (named.Length > 0 ? named : peers)
+            .Select(node => _dialer.TlsFailureOf(node) ?? _ports?.CertificateFailureOf(node))
+            .FirstOrDefault(why => why is not null);
     }
 
     private string? NeverReached() => _options.Peers.Keys.FirstOrDefault(peer => NodeName.Parse(peer) is var node

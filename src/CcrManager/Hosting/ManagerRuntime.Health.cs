@@ -62,7 +62,8 @@ internal sealed partial class ManagerRuntime
 
         PeerRetirement retirement = new(_lanes, Links, _communication.Handlers.Location, _logger);
         _communication.Handlers.Maintenance = new MaintenanceHandler(
-            Health, _drain, retirement, new ServerRetirement(_lanes, _communication.Handlers.Registry));
+            Health, _drain, retirement,
+            new ServerRetirement(_lanes, _communication.Handlers.Registry, _communication.Handlers.Location.Servers));
     }
 
     private void UpdateAdmission()

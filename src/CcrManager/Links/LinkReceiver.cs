@@ -1,4 +1,5 @@
 using Ccr.AtomicActions.Contract;
+using Ccr.CcrManager.Health;
 using Ccr.CcrManager.Lanes;
 using Ccr.CcrManager.Operator;
 using Ccr.Protocol.Ber;
@@ -18,6 +19,9 @@ internal sealed class LinkReceiver(
     CompletionWatch completions, WaitRelay waits, TimeProvider time, ILogger logger) : IFrameSink
 {
     public WaitRelay Waits => waits;
+
+    /// <summary>Set before the first link.</summary>
+    public HealthSurvey? Survey { get; set; }
 
     /// <inheritdoc/>
     public void OnOpened(FramedConnection connection)
@@ -138,6 +142,12 @@ internal sealed class LinkReceiver(
                 break;
             case OpenReply reply:
                 link.Views.Take(reply.Reference, reply.View);
+                break;
+            case HealthRequest request:
+                _ = Survey?.AnswerAsync(link.Connection!, request);
+                break;
+            case HealthReply reply:
+                Survey?.Take(link, reply);
                 break;
             case CompletionNews news:
                 completions.Take(link, news);

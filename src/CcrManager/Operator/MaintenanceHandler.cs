@@ -33,13 +33,6 @@ internal sealed class MaintenanceHandler(
         }
     }
 
-    /// <summary>The worst problems come first, so a report that is cut to one frame keeps its level.</summary>
-    private async Task ReportAsync(Session session, long reference)
-    {
-        const int Half = ManagerLimits.ReplyOctetsMax / 2;
-        NodeHealth report = await health.RefreshAsync(CancellationToken.None).ConfigureAwait(false);
-        session.Send(new NodeHealth(
-            reference, report.Node, [.. report.Problems.Take(FrameBudget.Count(report.Problems, Half))],
-            [.. report.Readings.Take(FrameBudget.Count(report.Readings, Half))]));
-    }
+    private async Task ReportAsync(Session session, long reference) => session.Send(
+        HealthSurvey.Fitted(await health.RefreshAsync(CancellationToken.None).ConfigureAwait(false), reference));
 }

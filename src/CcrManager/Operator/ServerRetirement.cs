@@ -6,7 +6,7 @@ using Ccr.Protocol.Messages;
 namespace Ccr.CcrManager.Operator;
 
 /// <summary>Forgets a Server that is lost for good, and ends the transactions that wait for it.</summary>
-internal sealed class ServerRetirement(LaneSet lanes, ServerRegistry servers)
+internal sealed class ServerRetirement(LaneSet lanes, ServerRegistry servers, KnownServers known)
 {
     public void Take(Session session, DeclareGone order) => LaneQuery.Ask(
         lanes,
@@ -41,6 +41,7 @@ internal sealed class ServerRetirement(LaneSet lanes, ServerRegistry servers)
         }
         else
         {
+            known.Forget(order.Name);
             Declare(lanes, session, order, waiting);
         }
     }

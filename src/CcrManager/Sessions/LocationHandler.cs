@@ -77,6 +77,7 @@ internal sealed partial class LocationHandler(
         lock (_lock)
         {
             _location = session;
+            Servers.Forget(KnownServers.LocationServer);
             sendPeers();
             foreach (LookUp lookUp in _waiting.Values)
             {
@@ -106,6 +107,7 @@ internal sealed partial class LocationHandler(
     {
         lock (_lock)
         {
+            Servers.Found(server, self);
             if (_location is null && _waiting.TryGetValue((server, false), out LookUp? lookUp))
             {
                 End(lookUp, new ServerLocated(server, self, null));
@@ -140,6 +142,7 @@ internal sealed partial class LocationHandler(
         lock (_lock)
         {
             EndSearches();
+            LookForMissed();
             foreach (LookUp lookUp in _waiting.Values.Where(HasTimedOut).ToList())
             {
                 bool here = registry.IsConnected(lookUp.Server);
@@ -167,7 +170,7 @@ internal sealed partial class LocationHandler(
             return new ServerLocated(located.Server, located.Found?.Node ?? default, null);
         }
 
-        if (refusal.Code == RefusalCode.NoSuchServer && registry.IsConnected(located.Server))
+        if (refusal.Code is RefusalCode.NoSuchServer or RefusalCode.ServerLost && registry.IsConnected(located.Server))
         {
             return new ServerLocated(located.Server, self, null);
         }
@@ -180,7 +183,8 @@ internal sealed partial class LocationHandler(
                 + "configured: check that it is running, and try again.");
         }
 
-        return new ServerLocated(located.Server, default, NamesItsNode(located.Server, refusal));
+        return new ServerLocated(
+            located.Server, default, OfCertificate(located.Server, refusal) ?? NamesItsNode(located.Server, refusal));
     }
 
     /// <summary>
@@ -219,6 +223,7 @@ internal sealed partial class LocationHandler(
     {
         _waiting.Remove((lookUp.Server, lookUp.Fresh));
         _byReference.Remove(lookUp.Reference);
+        NoteResult(lookUp, answer);
         foreach (int lane in lookUp.Lanes)
         {
             Answer(lane, answer);

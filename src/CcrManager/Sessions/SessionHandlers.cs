@@ -1,3 +1,4 @@
+using Ccr.CcrManager.Health;
 using Ccr.CcrManager.Links;
 using Ccr.CcrManager.Operator;
 using Ccr.Protocol.Messages;
@@ -39,6 +40,9 @@ internal sealed class SessionHandlers
 
     /// <summary>Set before the first session.</summary>
     public MaintenanceHandler? Maintenance { get; set; }
+
+    /// <summary>Set before the first session.</summary>
+    public HealthSurvey? Survey { get; set; }
 
     /// <summary>This manager's log, as others have seen it.</summary>
     public OwnLog OwnLog => _links.Log;
@@ -142,8 +146,16 @@ internal sealed class SessionHandlers
         : [.. notes.Take(NotesMax), $"{notes.Count - NotesMax} more notes are omitted."];
 
     /// <summary>Handles the operator's messages that concern no action's lane.</summary>
-    public bool TakeFromOperator(Session session, SessionMessage message) =>
-        _operators.Take(session, message) || Maintenance?.Take(session, message) == true;
+    public bool TakeFromOperator(Session session, SessionMessage message)
+    {
+        if (message is AskHealth { AllNodes: true } ofAll)
+        {
+            _ = Survey!.ReportAsync(session, ofAll);
+            return true;
+        }
+
+        return _operators.Take(session, message) || Maintenance?.Take(session, message) == true;
+    }
 
     /// <summary>A session has ended.</summary>
     public void SessionEnded(Session session)

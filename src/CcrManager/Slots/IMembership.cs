@@ -18,6 +18,10 @@ internal interface IMembership
     /// <exception cref="IOException">The store does not answer.</exception>
     ClusterPeer? Find(NodeName node);
 
+    /// <summary>Reads the names of all slots from the store, and blocks meanwhile.</summary>
+    /// <exception cref="IOException">The store does not answer.</exception>
+    IReadOnlyList<NodeName> Members();
+
     /// <inheritdoc cref="ISlotStore.AskForOwner"/>
     void AskForOwner(NodeName node);
 }

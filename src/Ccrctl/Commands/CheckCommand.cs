@@ -22,7 +22,8 @@ internal static class CheckCommand
 
     public static Command Create(CommandContext context)
     {
-        Command command = new("check", "List each problem with its cause and the first command to run");
+        Option<bool> all = new("--all") { Description = "also check all other nodes, through this one" };
+        Command command = new("check", "List each problem with its cause and the first command to run") { all };
         StoreOptions store = new(context);
         store.AddTo(command, hasSlot: false);
         command.SetAction(async (parse, cancellation) =>
@@ -32,7 +33,8 @@ internal static class CheckCommand
             {
                 report = store.Of(parse) is { } request
                     ? await StoreCheck.RunAsync(request, cancellation)
-                    : await OfNodesAsync(await context.ManagersAsync(parse, cancellation), cancellation);
+                    : await OfNodesAsync(
+                        await context.ManagersAsync(parse, cancellation), parse.GetValue(all), cancellation);
             }
             catch (Exception e) when (e is CommandFailedException or IOException or UnauthorizedAccessException)
             {
@@ -45,20 +47,26 @@ internal static class CheckCommand
         return command;
     }
 
-    private static async Task<NodeHealth> OfNodesAsync(IReadOnlyList<NodeLayout> nodes, CancellationToken cancellation)
+    private static async Task<NodeHealth> OfNodesAsync(
+        IReadOnlyList<NodeLayout> nodes, bool withPeers, CancellationToken cancellation)
     {
-        NodeHealth[] reports = await Task.WhenAll(nodes.Select(node => OfNodeAsync(node, cancellation)));
+        NodeHealth[] reports = await Task.WhenAll(nodes.Select(node => OfNodeAsync(node, withPeers, cancellation)));
+        if (withPeers)
+        {
+            return HealthFindings.Merge(reports);
+        }
+
         HealthFindings all = new(string.Join(", ", reports.Select(one => one.Node)), null);
         Array.ForEach(reports, all.Include);
         return all.ToReport();
     }
 
-    private static async Task<NodeHealth> OfNodeAsync(NodeLayout node, CancellationToken cancellation)
+    private static async Task<NodeHealth> OfNodeAsync(NodeLayout node, bool withPeers, CancellationToken cancellation)
     {
         try
         {
             await using OperatorClient manager = await OperatorClient.ConnectAsync(node, cancellation);
-            return await manager.HealthAsync(cancellation);
+            return await (withPeers ? manager.HealthOfAllAsync(cancellation) : manager.HealthAsync(cancellation));
         }
         catch (CommandFailedException e)
         {
@@ -68,7 +76,7 @@ internal static class CheckCommand
     }
 
     private static NodeHealth Failed(string node, string cause, string command) =>
-        new(0, node, [new HealthProblem(ProblemKinds.CheckFailed, HealthLevel.Unknown, "", cause, command)], []);
+        new(0, node, [ProblemTable.CheckFailed.Of("", cause, command)], []);
 
     internal static void Print(Terminal terminal, NodeHealth report, bool wantsJson)
     {

@@ -162,6 +162,9 @@ public sealed class OperatorClient : IAsyncDisposable
     internal Task<NodeHealth> HealthAsync(CancellationToken cancellation) =>
         AskAsync<NodeHealth>(r => IfSupported(new AskHealth(r)), cancellation);
 
+    internal Task<NodeHealth> HealthOfAllAsync(CancellationToken cancellation) =>
+        AskAsync<NodeHealth>(r => IfReportsOpen(new AskHealth(r) { AllNodes = true }), cancellation);
+
     internal Task<string> DrainAsync(bool drains, CancellationToken cancellation) =>
         OrderAsync(r => IfSupported(new DrainNode(r, drains, Environment.UserName)), cancellation);
 

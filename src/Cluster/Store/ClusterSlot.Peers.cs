@@ -27,6 +27,9 @@ internal sealed partial class ClusterSlot
             : null;
     }
 
+    public IReadOnlyList<NodeName> Members() =>
+        [.. _cluster.Read(Ops.GetAll(_keys.Slot(""))).Rows(0).Select(row => NodeName.Parse(row.Name()))];
+
     /// <summary>The owner of a slot from another history of etcd may be the original of this copy.</summary>
     public ClusterPeer? Find(NodeName node)
     {

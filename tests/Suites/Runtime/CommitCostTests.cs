@@ -6,6 +6,7 @@ using Xunit.Abstractions;
 namespace Ccr.Runtime.Tests;
 
 /// <summary>Bounds what a transaction allocates and sends. No time is measured.</summary>
+[Trait("Category", "Integration")]
 [Trait("Servers", "MariaDB")] // The counts are those of the distribution's servers.
 public sealed class CommitCostTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
 {

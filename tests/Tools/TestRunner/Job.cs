@@ -30,7 +30,7 @@ internal sealed record Job(string Name, IReadOnlyList<Cost> Classes)
     public static List<Job> Of(IReadOnlyCollection<Cost> classes, int cores)
     {
         double runSeconds = classes.Sum(row => row.Minutes) * 60 * Cost.BudgetCores / cores;
-        double limit = Math.Clamp(runSeconds / 3, ShortestSeconds, LongestSeconds);
+        double limit = Math.Clamp(runSeconds * 2 / 3, ShortestSeconds, LongestSeconds);
         List<Job> jobs = [];
         foreach (IGrouping<string, Cost> kind in classes
             .OrderBy(row => $"{row.Class.Group}\t{row.Class.Key}", StringComparer.Ordinal).GroupBy(KindOf))

@@ -48,6 +48,8 @@ public abstract record LinkMessage : IBerMessage
         18 => WaitNews.Read(ref inner),
         19 => OpenRequest.Read(ref inner),
         20 => OpenReply.Read(ref inner),
+        21 => HealthRequest.Read(ref inner),
+        22 => HealthReply.Read(ref inner),
         _ => ChoiceDecoder.Unknown<LinkMessage>(ref inner),
     };
 

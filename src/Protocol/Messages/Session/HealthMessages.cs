@@ -27,11 +27,19 @@ public enum HealthLevel
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AskHealth(long Reference) : SessionMessage, IReferenceMessage
 {
+    /// <summary>The manager adds the reports of the other nodes. It needs <see cref="Welcome.ReportsOpen"/>.</summary>
+    public bool AllNodes { get; init; }
+
     private protected override int Alternative => 54;
 
-    private protected override void WriteFields(BerWriter writer) => writer.WriteInteger(C0, Reference);
+    private protected override void WriteFields(BerWriter writer)
+    {
+        writer.WriteInteger(C0, Reference);
+        writer.WriteFlag(C1, AllNodes);
+    }
 
-    internal static AskHealth Read(ref BerReader reader) => new(reader.ReadNatural(C0));
+    internal static AskHealth Read(ref BerReader reader) =>
+        new(reader.ReadNatural(C0)) { AllNodes = reader.ReadFlag(C1) };
 }
 
 /// <summary>
@@ -53,7 +61,9 @@ public sealed record NodeHealth(
 
     private protected override int Alternative => 55;
 
-    private protected override void WriteFields(BerWriter writer)
+    private protected override void WriteFields(BerWriter writer) => WriteReport(writer);
+
+    internal void WriteReport(BerWriter writer)
     {
         writer.WriteInteger(C0, Reference);
         writer.WriteClipped(C1, Node);

@@ -191,7 +191,7 @@ internal static class RawPeers
     {
         var session = await RawPeer<SessionMessage>.ConnectAsync("unix:" + manager.Layout.ManagerSocket, message =>
             message is Locate ask ? Answer(ask, places) : null);
-        session.Say(new Hello(1, SessionRole.Location, "test", "127.0.0.1:9"));
+        session.Say(new Hello(1, SessionRole.Location, "test", $"127.0.0.1:{Demo.KeptPort.Take()}"));
         await session.ExpectAsync<Welcome>();
         return session;
     }

@@ -9,7 +9,12 @@ public sealed class OlderManagerTests
 
     [Theory]
     [InlineData(3, "check")]
+    [InlineData(3, "check", "--all")]
     [InlineData(1, "drain")]
+    [InlineData(1, "rollbacks")]
+    [InlineData(1, "rollback", "3.1")]
+    [InlineData(1, "peer", "gone", "osaka")]
+    [InlineData(1, "server", "gone", "tokyo.bank")]
     [InlineData(1, "peer", "retire", "osaka")]
     public async Task It_is_not_sent_what_it_does_not_know(int code, params string[] command)
     {

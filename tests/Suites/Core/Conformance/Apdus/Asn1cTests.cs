@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 namespace Ccr.Conformance.Apdus;
 
 /// <summary>Our codec of the APDUs against Debian's asn1c.</summary>
+[Trait("Category", "Integration")]
 [Needs("asn1c gcc /usr/include/stdio.h")]
 public sealed partial class Asn1cTests(Asn1cFixture asn1c) : IClassFixture<Asn1cFixture>
 {
@@ -17,7 +18,6 @@ public sealed partial class Asn1cTests(Asn1cFixture asn1c) : IClassFixture<Asn1c
     }
 
     [Fact]
-    [Trait("Category", "Integration")]
     public void Asn1c_finds_the_values_of_the_vectors()
     {
         string printed = Spaces().Replace(asn1c.Printed, "");
