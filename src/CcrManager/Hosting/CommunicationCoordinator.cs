@@ -195,7 +195,11 @@ internal sealed class CommunicationCoordinator : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _replicas.Dispose();
-        await (_ports?.DisposeAsync() ?? default).ConfigureAwait(false);
+        if (_ports is not null)
+        {
+            await _ports.DisposeAsync().ConfigureAwait(false);
+        }
+
         await _dialer.DisposeAsync().ConfigureAwait(false);
         Links.Close(null, $"Node {Self.Node} has stopped.");
         await Links.Osi.DisposeAsync().ConfigureAwait(false);
