@@ -42,6 +42,9 @@ public sealed class FramedConnection : IAsyncDisposable
     /// <remarks>On Windows 0 is an administrator, and other numbers hold within this process alone.</remarks>
     public int? PeerUserId => _carrier.PeerUserId;
 
+    /// <summary>The process at the other end of a Unix socket on Linux; null if it is unknown.</summary>
+    public int? PeerProcessId => _carrier.PeerProcessId;
+
     /// <summary>
     /// The groups that the process at the other end of a Unix socket was in when it connected; none for TCP. The kernel
     /// is asked each time.
@@ -65,6 +68,12 @@ public sealed class FramedConnection : IAsyncDisposable
 
     /// <summary>Ends after <see cref="IFrameSink.OnClosed"/> has returned.</summary>
     public Task Ended => _ended.Task;
+
+    /// <summary>
+    /// Null unless the out buffer is more than half full. Otherwise a task that ends when flushed frames have left, or
+    /// when the connection closes.
+    /// </summary>
+    internal Task? Backlog => _out.Backlog;
 
     /// <summary>Takes over a connected socket and begins to receive on a pool thread.</summary>
     public static FramedConnection Start(Socket socket, IFrameSink sink, FramedConnectionOptions? options = null)

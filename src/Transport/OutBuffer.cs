@@ -17,9 +17,24 @@ internal sealed class OutBuffer(Carrier carrier, FramedConnectionOptions options
     private bool _flushWanted;
     private bool _closed;
     private long _octets;
+    private TaskCompletionSource? _sent;
 
     /// <summary>Octets that were ever put in.</summary>
     public long Octets => Volatile.Read(ref _octets);
+
+    /// <inheritdoc cref="FramedConnection.Backlog"/>
+    public Task? Backlog
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _closed || _filling.Length + _leavingOctets <= options.OutOctetsMax / 2
+                    ? null
+                    : (_sent ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            }
+        }
+    }
 
     public void Append<TMessage>(TMessage message)
         where TMessage : IBerMessage
@@ -33,7 +48,16 @@ internal sealed class OutBuffer(Carrier carrier, FramedConnectionOptions options
             }
 
             int before = _filling.Length;
-            message.Write(_filling);
+            try
+            {
+                message.Write(_filling);
+            }
+            catch (Exception)
+            {
+                _filling.Truncate(before); // a part of a frame would corrupt the frames of other senders
+                throw;
+            }
+
             _octets += _filling.Length - before;
             wrong = Complaint(before);
         }
@@ -85,6 +109,7 @@ internal sealed class OutBuffer(Carrier carrier, FramedConnectionOptions options
             }
 
             _closed = true;
+            _sent?.TrySetResult();
             if (!_sending && _filling.Length > 0 && _filling.Length <= options.OutOctetsMax)
             {
                 TrySend(_filling.Written, out _, out _);
@@ -192,6 +217,8 @@ internal sealed class OutBuffer(Carrier carrier, FramedConnectionOptions options
         {
             Empty(ref _leaving);
             _leavingOctets = 0;
+            _sent?.TrySetResult();
+            _sent = null;
             if (_closed || !_flushWanted || _filling.Length == 0)
             {
                 _flushWanted = false;

@@ -20,11 +20,15 @@ internal sealed class SocketCarrier : Carrier
         _called = called;
         socket.Blocking = false; // so that a flush never waits; asynchronous receives and sends are not touched by it
         PeerUserId = userAtPort?.UserId ?? SocketPeer.UserIdOf(socket);
+        PeerProcessId = SocketPeer.ProcessIdOf(socket);
         Description = SocketPeer.Describe(socket, PeerUserId);
     }
 
     /// <inheritdoc/>
     internal override int? PeerUserId { get; }
+
+    /// <inheritdoc/>
+    internal override int? PeerProcessId { get; }
 
     /// <inheritdoc/>
     internal override IReadOnlyList<int> PeerGroupIds() => _userAtPort?.GroupIds() ?? SocketPeer.GroupIdsOf(_socket);
@@ -75,8 +79,9 @@ internal sealed class SocketCarrier : Carrier
         {
             throw new SocketException(
                 (int)SocketError.ConnectionRefused,
-                $"{_called} closed the connection without a response; it may not admit the user "
-                + $"{Accounts.NameOfUser(SocketPeer.OwnUserId)}: if so, its log names the setting to change");
+                $"{_called} closed the connection without a response; it may require a certificate, or it may not "
+                + $"admit the user {Accounts.NameOfUser(SocketPeer.OwnUserId)}: if so, its log names the setting "
+                + "to change");
         }
 
         _called = null;

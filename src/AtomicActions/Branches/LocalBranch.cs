@@ -50,6 +50,9 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
     /// <summary>The session in which it was begun; another one has to report what it found of it.</summary>
     internal SessionId? BegunIn { get; private set; }
 
+    /// <summary>Set while it is in doubt and its Server is declared gone: a commit will then be a hazard.</summary>
+    internal string? WhyGone { get; set; }
+
     /// <summary>True while the Server has a vote to give.</summary>
     internal bool VotePending => State == LocalState.Preparing;
 
@@ -128,6 +131,11 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
         State = LocalState.Committing;
         IsToCommit = true;
         Order(new Commit(Server, coordinator.Action, Id, Note), after);
+        if (WhyGone is { } why)
+        {
+            State = LocalState.Ended; // the coordinator looks for its end after all orders
+            coordinator.Damaged(DamageOf(lane.Self.Node, HazardOf(why)));
+        }
     }
 
     internal void Rollback(long after = 0)
@@ -207,7 +215,7 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
             case (BranchRefused refused, LocalState.CommittingOnePhase):
                 // It gave the branch up before the order reached it, so that nothing was decided there (SEM-5).
                 State = LocalState.Ended;
-                coordinator.OnePhaseDone(this, committed: false, refused.Refusal.Text);
+                coordinator.OnePhaseDone(this, Outcome.RolledBack, refused.Refusal);
                 break;
             case (Done done, LocalState.Committing or LocalState.RollingBack or LocalState.CommittingOnePhase):
                 Finished(done);
@@ -278,6 +286,31 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
         }
     }
 
+    /// <summary>An operator has declared its Server gone. One that is back meanwhile answers for itself.</summary>
+    internal void Gone(string why)
+    {
+        if (At is not null)
+        {
+            return;
+        }
+
+        if (State is LocalState.Committing or LocalState.CommittingOnePhase)
+        {
+            Finished(HazardOf(why));
+        }
+        else if (State == LocalState.Ready && coordinator.IsUndecided)
+        {
+            coordinator.Failed(new Refusal(RefusalCode.ServerLost, $"Server {Server} is lost: {why}"));
+        }
+        else if (State == LocalState.Ready)
+        {
+            WhyGone = why;
+        }
+    }
+
+    /// <summary>Its Server has decided it alone, and reports damage after a lost connection.</summary>
+    internal void FoundDamaged(Done done) => Finished(done);
+
     /// <summary>The wait for the answer to Rollback is over: presumed. A later one may tell of damage.</summary>
     internal virtual void PresumeRolledBack()
     {
@@ -325,6 +358,13 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
         },
         $"Server {done.Server}: {done.Text}");
 
+    /// <summary>
+    /// The outcome of a one-phase commit that was not rolled back. A mixed one has committed with damage, as in two
+    /// phases. After a hazard nobody knows it, because no manager has decided (SEM-5).
+    /// </summary>
+    internal static Outcome OutcomeOfCommit(Done done) =>
+        done.Outcome is DoneOutcome.Committed or DoneOutcome.Mix ? Outcome.Committed : Outcome.InDoubt;
+
     internal static string NameOf(BranchMessage message) => message switch
     {
         Done done => done.Outcome == DoneOutcome.Committed ? "DoneCommit" : $"Done({done.Outcome})",
@@ -333,13 +373,16 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
         _ => message.GetType().Name,
     };
 
+    private Done HazardOf(string why) =>
+        new(Server, coordinator.Action, Id, DoneOutcome.Hazard, $"It has not confirmed its commit, and {why}");
+
     private void Finished(Done done)
     {
         LocalState was = State;
         State = LocalState.Ended;
         if (was == LocalState.CommittingOnePhase)
         {
-            coordinator.OnePhaseDone(this, done.Outcome == DoneOutcome.Committed, done.Text);
+            DecidedAlone(done);
             return;
         }
 
@@ -353,6 +396,24 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
         }
 
         coordinator.Settled();
+    }
+
+    private void DecidedAlone(Done done)
+    {
+        if (done.Outcome == DoneOutcome.RolledBack)
+        {
+            coordinator.OnePhaseDone(this, Outcome.RolledBack,
+                new Refusal(RefusalCode.Resource, done.Text.Length > 0 ? done.Text : $"Server {Server} rolled back."));
+            return;
+        }
+
+        if (done.Outcome != DoneOutcome.Committed)
+        {
+            ReportedDamage = true;
+            coordinator.Damaged(DamageOf(lane.Self.Node, done));
+        }
+
+        coordinator.OnePhaseDone(this, OutcomeOfCommit(done), null);
     }
 
     private void Placed(ServerPlace place)

@@ -344,19 +344,26 @@ internal sealed class Coordinator : IDeadlineOwner
         }
     }
 
+    /// <summary>The superior is declared gone. A manual decision is final then, and may differ from its own.</summary>
+    internal void SuperiorGone(string why)
+    {
+        if (Phase == ActionPhase.Ready && ByHand.Taken is { } taken && Up!.TryAbandon())
+        {
+            ByHand.CannotCompare(why);
+            Phase = taken == Decision.Commit ? ActionPhase.Committing : ActionPhase.RollingBack;
+            Settled();
+        }
+    }
+
     /// <summary>An operator decided for it; the record of that is at this position.</summary>
     internal void DecidedByHand(long at) => DecidedAt = at;
 
-    /// <summary>The one Server of a one-phase action has decided.</summary>
-    internal void OnePhaseDone(LocalBranch branch, bool committed, string text)
+    /// <summary>The one Server of a one-phase action has ended it. In doubt means a hazard.</summary>
+    internal void OnePhaseDone(LocalBranch branch, Outcome outcome, Refusal? why)
     {
-        Phase = committed ? ActionPhase.Committing : ActionPhase.RollingBack;
-        if (!committed)
-        {
-            Why ??= new Refusal(RefusalCode.Resource, text.Length > 0 ? text : $"Server {branch.Server} rolled back.");
-        }
-
-        _end.AtRoot(committed ? Outcome.Committed : Outcome.RolledBack, 0, branch);
+        Phase = outcome == Outcome.RolledBack ? ActionPhase.RollingBack : ActionPhase.Committing;
+        Why ??= why;
+        _end.DecidedAlone(outcome, branch);
         Retire();
     }
 

@@ -27,6 +27,11 @@ internal sealed class DamageHandler(Lane lane)
     internal LogDamage? Find(AtomicActionId action, BranchId? branch) =>
         _cases.Find(c => c.Record.Action.Equals(action) && Equals(c.Record.Branch, branch))?.Record;
 
+    /// <summary>True if the action has committed, and this branch is on record as a hazard.</summary>
+    internal bool IsHazardOfCommit(AtomicActionId action, BranchId branch) => _cases.Exists(c =>
+        c.Record.Action.Equals(action) && c.Record.Outcome == Outcome.Committed
+        && c.Record.Damages.Any(d => d.Kind == DamageKind.Hazard && d.Branch.Equals(branch)));
+
     /// <summary>Logs new damage with a flush, and returns the log position to wait for.</summary>
     internal long Note(LogDamage record)
     {
@@ -84,7 +89,7 @@ internal sealed class DamageHandler(Lane lane)
     /// <summary>
     /// Records damage of an action that has ended, and ignores a duplicate. Returns the log position to wait for.
     /// </summary>
-    internal long Reported(Damage damage, AtomicActionId action)
+    internal long Reported(Damage damage, AtomicActionId action, Outcome outcome = Outcome.RolledBack)
     {
         LogDamage? known = Find(action, null);
         bool counted = _cases.Exists(c => c.Record.Action.Equals(action) && c.Record.Damages.Any(d =>
@@ -96,7 +101,7 @@ internal sealed class DamageHandler(Lane lane)
         }
 
         Damage[] damages = [.. known?.Damages ?? [], fitting];
-        return Note(new LogDamage(action, null, null, known?.Outcome ?? Outcome.RolledBack, damages, Reported: true));
+        return Note(new LogDamage(action, null, null, known?.Outcome ?? outcome, damages, Reported: true));
     }
 
     /// <summary>The superior's manager has acknowledged the damage, so the report is not repeated.</summary>

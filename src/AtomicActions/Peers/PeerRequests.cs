@@ -75,7 +75,7 @@ internal sealed class PeerRequests(Lane lane)
                 ? new Refusal(RefusalCode.TooDeep, $"A transaction tree can be at most {Limits.TreeDepthMax} nodes "
                     + "deep.")
             : lane.Actions.Count >= Limits.OpenActionsPerLaneMax
-                ? new Refusal(RefusalCode.Limit, $"{Limits.OpenActionsPerLaneMax} actions are open at {self}.")
+                ? new Refusal(RefusalCode.Limit, $"{Limits.OpenActionsPerLaneMax} transactions are open at {self}.")
             : null;
     }
 
@@ -124,6 +124,11 @@ internal sealed class PeerRequests(Lane lane)
         else if (known is not null)
         {
             known.RecoverReady(association);
+        }
+        else if (lane.Damages.IsHazardOfCommit(action, branch))
+        {
+            // A node that was declared gone is back. "Unknown" would roll its part of a commit back.
+            association.Send(action, Answer(recover, action, branch, RecoveryState.RetryLater));
         }
         else
         {

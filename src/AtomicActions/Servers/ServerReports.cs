@@ -63,10 +63,13 @@ internal sealed class ServerReports(Lane lane)
     private void Take(LocalServer server, FoundBranch found)
     {
         LocalBranch? branch = lane.Actions.FindLocal(found.Action, found.Branch);
-        switch (ReportTable.Take(SituationOf(found.Action, branch), ReportOf(server, found)).Answer)
+        switch (ReportTable.Take(SituationOf(found.Action, found.Branch, branch), ReportOf(server, found)).Answer)
         {
             case ReportAnswer.NotMine:
                 Order(server, new NotMine(server.Server, found.Action, found.Branch));
+                break;
+            case ReportAnswer.Tell when DamageOf(server, found) is { } done:
+                branch!.FoundDamaged(done);
                 break;
             case ReportAnswer.Tell:
                 branch!.Found(found.State, server);
@@ -76,6 +79,9 @@ internal sealed class ServerReports(Lane lane)
                 break;
             case ReportAnswer.RollBack:
                 RollBack(server, found);
+                break;
+            case ReportAnswer.Keep when DamageOf(server, found) is { } done && HasEndedHere(found.Action):
+                KeepDamage(server, done);
                 break;
             case ReportAnswer.Keep:
                 Keep(server, found);
@@ -95,13 +101,14 @@ internal sealed class ServerReports(Lane lane)
             : Report.Ready;
     }
 
-    private Situation SituationOf(AtomicActionId action, LocalBranch? branch)
+    private Situation SituationOf(AtomicActionId action, BranchId id, LocalBranch? branch)
     {
         KnownAction known = lane.Known.Of(action);
         return known.Is == Knowledge.Held ? Situation.Held
             : branch is not null ? branch.Situation
             : known.Ended is { Outcome: Outcome.Committed } ? Situation.Committed
             : known.Is == Knowledge.Acknowledged ? Situation.Acknowledged
+            : lane.Damages.IsHazardOfCommit(action, id) ? Situation.Committed
             : known.Is == Knowledge.Leased ? Situation.MayBegin
             : lane.Actions.Of(action).Any(c => c.IsUndecided) ? Situation.MayBegin
             : Situation.Unknown;
@@ -127,6 +134,36 @@ internal sealed class ServerReports(Lane lane)
                 Found = new FoundOutcome(server.Server, found.Branch),
             });
         }
+    }
+
+    /// <summary>The answer to a one-phase commit with damage, which the lost connection did not deliver.</summary>
+    private static Done? DamageOf(LocalServer server, FoundBranch found) =>
+        found is { State: not FoundState.Ready, Damage: { } kind }
+            ? new Done(server.Server, found.Action, found.Branch,
+                kind == DamageKind.Mix ? DoneOutcome.Mix : DoneOutcome.Hazard, found.DamageText)
+            : null;
+
+    /// <summary>A damage record replaces the action's other records, which a live action still needs.</summary>
+    private bool HasEndedHere(AtomicActionId action) =>
+        action.Owner.Equals(lane.SelfTitle) && lane.Actions.Root(action) is null;
+
+    /// <summary>Records the damage of a one-phase commit of an earlier start (SEM-4, SEM-5).</summary>
+    private void KeepDamage(LocalServer server, Done done)
+    {
+        Outcome outcome = LocalBranch.OutcomeOfCommit(done);
+        if (outcome == Outcome.InDoubt)
+        {
+            lane.Ended.MarkUnknown(done.Action);
+        }
+
+        lane.Damages.Reported(LocalBranch.DamageOf(lane.Self.Node, done), done.Action, outcome);
+        if (lane.Ended.Find(done.Action) is null
+            && lane.Damages.Find(done.Action, null) is { Outcome: Outcome.Committed } record)
+        {
+            lane.Ended.Keep(new EndedAction(done.Action, Outcome.Committed, record.Damages, null, false, null));
+        }
+
+        Order(server, new ForgetBranch(done.Server, done.Action, done.Branch));
     }
 
     private void Order(LocalServer server, BranchMessage order)

@@ -28,8 +28,24 @@ internal sealed class ClientRequests(Lane lane)
 
         lane.Trace(open.Action, "client", lane.SelfLabel, "TransOpen");
         Opened(open.Session, open.Action, message.TimeoutMs).Invite(message.Servers, places => lane.Reply(
-            open.Action, open.Session, new TransOpenAck(message.Reference, open.Action, places)));
+            open.Action, open.Session, Sendable(new TransOpenAck(message.Reference, open.Action, places))));
     }
+
+    /// <summary>
+    /// A response that exceeds a frame would close the Client's session. It is cut to one refusal, after which the
+    /// Client rolls back. The places of fewer Servers fit even with the longest refusals.
+    /// </summary>
+    private static TransOpenAck Sendable(TransOpenAck ack) =>
+        ack.Places.Count < Limits.FrameOctetsMax / (2 * Limits.TextOctetsMax) || MessageCheck.Of(ack) is not { } limit
+            ? ack
+            : ack with
+            {
+                Places =
+                [
+                    ack.Places.FirstOrDefault(place => place.Refused is not null)
+                        ?? ack.Places[0] with { Begun = null, Refused = limit },
+                ],
+            };
 
     /// <summary>TransClose; repeated after the end, it is answered as then (SEM-1).</summary>
     internal void Close(SessionId session, TransClose close)
@@ -122,7 +138,7 @@ internal sealed class ClientRequests(Lane lane)
     {
         if (lane.Actions.Root(ask.Action) is { } live)
         {
-            Tell(live.OutcomeSoFar, live.Damages);
+            Tell(live.OutcomeSoFar, live.Damages, live is { Phase: ActionPhase.Committing, IsVisible: false });
             return;
         }
 
@@ -146,12 +162,14 @@ internal sealed class ClientRequests(Lane lane)
                 Tell(Outcome.RolledBack, []);
                 break;
             default:
-                Tell(Outcome.Forgotten, []);
+                Tell(Outcome.Forgotten, lane.Damages.Find(ask.Action, null)?.Damages ?? []);
                 break;
         }
 
-        void Tell(Outcome outcome, IReadOnlyList<Damage> damages) => lane.Reply(ask.Action, session,
-            new OutcomeIs(ask.Reference, ask.Action, outcome, damages), lane.ForcedPosition);
+        void Tell(Outcome outcome, IReadOnlyList<Damage> damages, bool isUnconfirmed = false) => lane.Reply(
+            ask.Action, session,
+            new OutcomeIs(ask.Reference, ask.Action, outcome, damages) { IsUnconfirmed = isUnconfirmed },
+            lane.ForcedPosition);
     }
 
     /// <summary>The Client knows how these ended, or how they were decided.</summary>
@@ -236,5 +254,5 @@ internal sealed class ClientRequests(Lane lane)
 
     private Refusal? WhyFull() =>
         lane.Actions.Count < Limits.OpenActionsPerLaneMax ? null : new Refusal(RefusalCode.Limit,
-            $"{Limits.OpenActionsPerLaneMax} actions are open here; try again when some have ended.");
+            $"{Limits.OpenActionsPerLaneMax} transactions are open here; try again when some have ended.");
 }

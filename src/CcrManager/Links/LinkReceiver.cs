@@ -1,4 +1,5 @@
 using Ccr.AtomicActions.Contract;
+using Ccr.CcrManager.Health;
 using Ccr.CcrManager.Lanes;
 using Ccr.CcrManager.Operator;
 using Ccr.Protocol.Ber;
@@ -14,10 +15,13 @@ namespace Ccr.CcrManager.Links;
 /// association ends that association; one that names none ends the link. Nobody else loses anything.
 /// </summary>
 internal sealed class LinkReceiver(
-    LinkTable table, LinkHandshake greeting, LaneSet lanes, TraceHandler traces, CompletionWatch completions,
-    WaitRelay waits, TimeProvider time, ILogger logger) : IFrameSink
+    LinkTable table, LinkHandshake greeting, LaneSet lanes, TraceHandler traces, OpenViews views,
+    CompletionWatch completions, WaitRelay waits, TimeProvider time, ILogger logger) : IFrameSink
 {
     public WaitRelay Waits => waits;
+
+    /// <summary>Set before the first link.</summary>
+    public HealthSurvey? Survey { get; set; }
 
     /// <inheritdoc/>
     public void OnOpened(FramedConnection connection)
@@ -132,6 +136,18 @@ internal sealed class LinkReceiver(
                 break;
             case TraceReply reply:
                 traces.Take(link.Peer!.Node, reply);
+                break;
+            case OpenRequest request:
+                _ = views.AnswerAsync(link.Connection!, request);
+                break;
+            case OpenReply reply:
+                link.Views.Take(reply.Reference, reply.View);
+                break;
+            case HealthRequest request:
+                _ = Survey?.AnswerAsync(link.Connection!, request);
+                break;
+            case HealthReply reply:
+                Survey?.Take(link, reply);
                 break;
             case CompletionNews news:
                 completions.Take(link, news);

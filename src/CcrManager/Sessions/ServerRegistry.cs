@@ -89,6 +89,16 @@ internal sealed class ServerRegistry(TimeProvider time)
         }
     }
 
+    /// <summary>The Servers that are connected.</summary>
+    public List<(string Name, string Kind, Session Session)> Connected()
+    {
+        lock (_lock)
+        {
+            return [.. _servers.Where(one => one.Value.Session is { IsDown: false })
+                .Select(one => (one.Key, one.Value.Kind, one.Value.Session!))];
+        }
+    }
+
     /// <summary>A session has ended; its Servers stay known, without one.</summary>
     public void SessionEnded(Session session)
     {
@@ -109,6 +119,16 @@ internal sealed class ServerRegistry(TimeProvider time)
                     LostAtMs = session.Health is { IsLeaving: false } ? time.NowMs() : null,
                 };
             }
+        }
+    }
+
+    /// <summary>Forgets a Server that has no session. False if there is no such Server.</summary>
+    public bool TryForget(string server)
+    {
+        lock (_lock)
+        {
+            return _servers.GetValueOrDefault(server) is { Session: null or { IsDown: true } }
+                && _servers.Remove(server);
         }
     }
 

@@ -55,7 +55,7 @@ internal interface ISlotStore : IAsyncDisposable
 /// <param name="Place">Names the store in messages, such as "the database orders".</param>
 internal sealed record StoreInfo(string Name, string Place)
 {
-    public const string StatusCommand = "ccrctl status --store CONNECTION-STRING";
+    public const string StatusCommand = "ccrctl status --store env:CCR_STORE";
 
     /// <summary>After so long without a heartbeat, another process may take over.</summary>
     public TimeSpan DownAfter { get; init; } = TimeSpan.MaxValue;
@@ -77,8 +77,7 @@ internal sealed record StoreInfo(string Name, string Place)
 
     public SlotReason Down(IOException? failure) => new(DownKind, Place, failure?.Message);
 
-    public HealthProblem Unreachable(SlotReason why) =>
-        new(ProblemKinds.StoreUnreachable, HealthLevel.Critical, Name, why.ToString(), Command);
+    public HealthProblem Unreachable(SlotReason why) => ProblemTable.StoreUnreachable.Of(Name, why.ToString(), Command);
 }
 
 /// <summary>The state of a slot. A process that claims a slot prefers the first three, in this order.</summary>

@@ -26,6 +26,9 @@ internal sealed class ActionAtManager(
     /// <summary>False: the commit also waits until other nodes have flushed their forget records (SEM-2).</summary>
     public bool AcceptsVisible { get; set; } = true;
 
+    /// <summary>How long after the decision the commit waits for its Servers. Null: without a limit (SEM-2).</summary>
+    public int? ConfirmWaitMs { get; set; } = 30_000;
+
     /// <summary>What it hears of enlisted branches.</summary>
     public EnlistedReport Enlisted { get; } = new(session, action.Id, of: null, action);
 
@@ -87,6 +90,8 @@ internal sealed class ActionAtManager(
     /// <exception cref="CcrManagerLostException">The session broke: the action is rolled back.</exception>
     public async Task<ServerPlace> ExtendAsync(string server, CancellationToken cancellation)
     {
+        // A rejected name must leave the action as it was.
+        TransOpenSub message = new TransOpenSub(session.NextReference(), action.Id, Branch: null, server).Checked();
         action.ExcludeOnePhase(LogUse.OfServer(server));
         RequireLog();
         StartTelling();
@@ -98,7 +103,6 @@ internal sealed class ActionAtManager(
         IsExtended = true;
         try
         {
-            TransOpenSub message = new(session.NextReference(), action.Id, Branch: null, server);
             SessionMessage answer = await action.Client.RequestAsync(session, message, cancellation)
                 .ConfigureAwait(false);
             return answer is TransOpenSubAck ack ? ack.Place : throw CcrClient.Unexpected(session, answer);
@@ -174,7 +178,10 @@ internal sealed class ActionAtManager(
 
         try
         {
-            TransRollback message = new(session.NextReference(), action.Id);
+            TransRollback message = new(session.NextReference(), action.Id)
+            {
+                Cause = action.State.RollbackOnly ?? action.State.FailedRequest,
+            };
             Volatile.Write(ref _endingReference, message.Reference);
             SessionMessage said = await action.Client.RequestAsync(session, message, cancellation)
                 .ConfigureAwait(false);
@@ -236,6 +243,7 @@ internal sealed class ActionAtManager(
         TransClose message = new(session.NextReference(), action.Id, answer)
         {
             AcceptsVisible = AcceptsVisible && IsExtended && session.ManagerReportsVisible,
+            ConfirmWaitMs = ConfirmWaitMs,
         };
         Volatile.Write(ref _endingReference, message.Reference);
         SessionMessage said = await action.Client.RequestAsync(session, message, cancellation).ConfigureAwait(false);
@@ -247,7 +255,7 @@ internal sealed class ActionAtManager(
                     action.Client.Proven.Add(_toProve);
                 }
 
-                return CcrOutcome.Committed(done.Damages);
+                return CcrOutcome.Committed(done.Damages, isUnconfirmed: done.IsUnconfirmed);
             case RolledBack undone:
                 // What it was told first says why; an answer to an Enlist that crossed it only says that it is over.
                 return CcrOutcome.RolledBack(action.State.Outcome?.Refusal ?? undone.Refusal, undone.Damages);

@@ -73,6 +73,9 @@ internal sealed class ActionState(AtomicActionId id)
         }
     }
 
+    /// <summary>Why a Server has rejected the latest request. A rollback reports it to the manager.</summary>
+    public Refusal? FailedRequest { get; set; }
+
     /// <summary>Set if a request may have taken effect outside the transaction. It outranks other reasons.</summary>
     public Refusal? EffectOutside => _effectOutside;
 
@@ -106,7 +109,7 @@ internal sealed class ActionState(AtomicActionId id)
 
         if (_stage != Stage.Open)
         {
-            throw new InvalidOperationException($"The action {id} is closed: begin a new one for this request.");
+            throw new InvalidOperationException($"Transaction {id} is closed: begin a new one for this request.");
         }
     }
 
@@ -117,6 +120,7 @@ internal sealed class ActionState(AtomicActionId id)
         {
             ThrowUnlessOpen();
             _requests++;
+            FailedRequest = null;
         }
     }
 
@@ -170,7 +174,7 @@ internal sealed class ActionState(AtomicActionId id)
 
             if (_stage != Stage.Open)
             {
-                throw new InvalidOperationException($"The action {id} is already closed.");
+                throw new InvalidOperationException($"Transaction {id} is already closed.");
             }
 
             Telemetry?.Closing();
@@ -189,7 +193,7 @@ internal sealed class ActionState(AtomicActionId id)
             if (_outcome is { IsCommitted: true } || (_outcome is not null && _stage == Stage.Ended))
             {
                 return !_outcome.IsCommitted ? _outcome : throw new InvalidOperationException(
-                    $"The action {id} is committed and cannot be rolled back.");
+                    $"Transaction {id} is committed and cannot be rolled back.");
             }
 
             if (_stage != Stage.Open)

@@ -44,6 +44,9 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
     /// <inheritdoc cref="Welcome.ReportsWaits"/>
     public bool ManagerReportsWaits { get; private set; }
 
+    /// <inheritdoc cref="Welcome.ReportsOpen"/>
+    public bool ManagerReportsOpen { get; private set; }
+
     /// <summary>True once the session has ended.</summary>
     public bool IsLost => Volatile.Read(ref _lostReason) is not null || _connection.IsClosed;
 
@@ -114,11 +117,12 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
 
     /// <summary>Sends a request and waits for its answer.</summary>
     /// <exception cref="SessionLostException">The session ended: whether it was carried out is unknown.</exception>
-    /// <exception cref="CcrRefusedException">The manager refused the request.</exception>
+    /// <exception cref="CcrRefusedException">The manager refused the request, or it exceeds a limit.</exception>
     /// <exception cref="OperationCanceledException">The caller no longer waits; it may be carried out.</exception>
     public async Task<SessionMessage> RequestAsync<TRequest>(TRequest request, CancellationToken cancellation)
         where TRequest : SessionMessage, IReferenceMessage
     {
+        _ = request.Checked();
         TaskCompletionSource<SessionMessage> pending = new(TaskCreationOptions.RunContinuationsAsynchronously);
         _pending[request.Reference] = pending;
         _connection.Send<SessionMessage>(request);
@@ -165,7 +169,7 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
             return;
         }
 
-        if (message is IReferenceMessage { Reference: not 0 and long reference } and not AskHealth
+        if (message is IReferenceMessage { Reference: not 0 and long reference } and not (AskHealth or AskOpen)
             && _pending.TryRemove(reference, out TaskCompletionSource<SessionMessage>? pending))
         {
             _events.OnAnswer(this, message);
@@ -207,6 +211,7 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
                 ManagerReportsCompletion = welcome.ReportsCompletion;
                 ManagerReportsVisible = welcome.ReportsVisible;
                 ManagerReportsWaits = welcome.ReportsWaits;
+                ManagerReportsOpen = welcome.ReportsOpen;
                 _welcome.TrySetResult(welcome.Identity);
                 break;
             case Welcome welcome:

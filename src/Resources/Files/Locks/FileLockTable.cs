@@ -64,6 +64,11 @@ internal sealed partial class FileLockTable : IDisposable
             }
 
             file ??= Entry(owner, path);
+            if (WaiterOf(owner, file) is { } earlier)
+            {
+                return AcquireAfterAsync(earlier, mode);
+            }
+
             waiter = Enqueue(new LockWaiter(owner, file, mode, upgrade, bounded));
             Pump(file);
             if (!waiter.Done.Task.IsCompleted && bounded)
@@ -84,14 +89,16 @@ internal sealed partial class FileLockTable : IDisposable
             LockWaiter[] waiting = [.. owner.Waiting];
             foreach (LockWaiter waiter in waiting)
             {
+                Blame(waiter);
                 Refuse(waiter, new StoreRefusedException(
                     RefusalCode.WrongState,
-                    $"Action {owner.Action} ended while a request waited for '{waiter.File.Path}'."));
+                    $"Transaction {owner.Action} ended while a request waited for '{waiter.File.Path}'."));
             }
 
             foreach (LockedFile file in owner.Held.Values)
             {
                 file.Holders.Remove(owner);
+                DropClaim(file);
             }
 
             foreach (LockedFile file in waiting.Select(waiter => waiter.File).Concat(owner.Held.Values).Distinct())
@@ -154,7 +161,7 @@ internal sealed partial class FileLockTable : IDisposable
                 {
                     waiter.Limit?.Dispose();
                     waiter.Done.TrySetException(new StoreRefusedException(
-                        RefusalCode.Stopping, "The file Server is stopping: retry as a new action later."));
+                        RefusalCode.Stopping, "The file Server is stopping: retry as a new transaction later."));
                 }
 
                 FileLocker.Close(file);
@@ -168,7 +175,8 @@ internal sealed partial class FileLockTable : IDisposable
     {
         if (owner.Released)
         {
-            throw new StoreRefusedException(RefusalCode.WrongState, $"Action {owner.Action} has ended at this Server.");
+            throw new StoreRefusedException(
+                RefusalCode.WrongState, $"Transaction {owner.Action} has ended at this Server.");
         }
     }
 
@@ -178,8 +186,8 @@ internal sealed partial class FileLockTable : IDisposable
         {
             throw new StoreRefusedException(
                 RefusalCode.Limit,
-                $"Action {owner.Action} has locked {FileLimits.FilesPerActionMax} files here, which is the limit: "
-                + "split it into several actions.");
+                $"Transaction {owner.Action} has locked {FileLimits.FilesPerActionMax} files here, which is the limit: "
+                + "split it into several transactions.");
         }
 
         if (_files.TryGetValue(path.Text, out LockedFile? file))
@@ -190,7 +198,7 @@ internal sealed partial class FileLockTable : IDisposable
         if (_files.Count >= _filesMax.Files)
         {
             throw new StoreRefusedException(
-                RefusalCode.Limit,
+                RefusalCode.RetryLater,
                 $"{_filesMax.Files} files are locked at this Server, which is the limit{_filesMax.Reason}: retry "
                 + "later.");
         }
@@ -208,7 +216,8 @@ internal sealed partial class FileLockTable : IDisposable
             FileLocker.Close(file);
         }
 
-        while (file.Queue.First?.Value is { } waiter && TryServe(file, waiter))
+        while (file.Queue.First?.Value is { } waiter
+            && (waiter.IsForName ? TryPass(waiter) : TryServe(file, waiter)))
         {
         }
 
@@ -231,8 +240,8 @@ internal sealed partial class FileLockTable : IDisposable
                 case OsLockResult.Lost:
                     Refuse(waiter, new StoreRefusedException(
                         RefusalCode.Deadlock,
-                        $"Another process took '{waiter.File.Path}' while action {waiter.Owner.Action} upgraded its "
-                        + "shared lock to an exclusive one: retry it as a new action."));
+                        $"Another process took '{waiter.File.Path}' while transaction {waiter.Owner.Action} upgraded "
+                        + "its shared lock to an exclusive one: retry it as a new transaction."));
                     return true;
                 default:
                     return false;
@@ -267,32 +276,18 @@ internal sealed partial class FileLockTable : IDisposable
             return joins ? OsLockResult.Taken : OsLockResult.Busy;
         }
 
+        if (waiter.Upgrade)
+        {
+            RefuseOwnLink(waiter); // first, because an upgrade that fails may lose the shared lock
+        }
+
         OsLockResult result = waiter.Upgrade ? _locker.TryUpgrade(file) : _locker.TryOpen(file, waiter.Mode);
         if (result == OsLockResult.Busy)
         {
+            RefuseOwnLink(waiter);
             SchedulePoll(file);
         }
 
         return result;
-    }
-
-    private void SchedulePoll(LockedFile file)
-    {
-        TimeSpan doubled = file.PollDelay * 2;
-        file.PollDelay = doubled < PollDelayMin ? PollDelayMin : doubled > PollDelayMax ? PollDelayMax : doubled;
-        file.Poll ??= _time.CreateTimer(
-            state => OnPoll((LockedFile)state!), file, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-        file.Poll.Change(file.PollDelay, Timeout.InfiniteTimeSpan);
-    }
-
-    private void OnPoll(LockedFile file)
-    {
-        lock (_gate)
-        {
-            if (!_disposed && file.Queue.Count > 0)
-            {
-                Pump(file);
-            }
-        }
     }
 }

@@ -20,10 +20,13 @@ internal sealed class LockOwner(AtomicActionId action)
     /// <summary>Its files, by path.</summary>
     internal Dictionary<string, LockedFile> Held { get; } = new(FileName.Comparer);
 
+    /// <summary>For its files that others have failed on: how many did, and the timestamp of the first.</summary>
+    internal Dictionary<LockedFile, (long Count, long Since)>? Blocked { get; set; }
+
     /// <summary>What it waits for.</summary>
     internal List<LockWaiter> Waiting { get; } = [];
 
     /// <summary>"action tokyo:3.42", and what it waits for itself.</summary>
     public override string ToString() =>
-        InDoubt ? $"action {Action} (prepared, waiting for its manager)" : $"action {Action}";
+        InDoubt ? $"transaction {Action} (prepared, waiting for its manager)" : $"transaction {Action}";
 }

@@ -116,11 +116,14 @@ internal sealed partial class FileStore
             }
 
             StoreAction action = Adopt(image);
+            _newFolders.Rejoin(image);
             foreach (RedoEntry entry in image.Entries)
             {
                 await LockAgainAsync(action, entry, stop).ConfigureAwait(false);
             }
 
+            _locks.ClaimNamesAgain(
+                action.Owner, image.Entries.Where(entry => entry.Kind == RedoKind.Create).Select(entry => entry.Path));
             if (image.Decided)
             {
                 CompleteDecided(action, image);
@@ -165,8 +168,8 @@ internal sealed partial class FileStore
             {
                 stop.ThrowIfCancellationRequested();
                 _options.Warn(
-                    $"Another process has locked '{entry.Path}', which prepared action {action.Id} needs: the file "
-                    + "Server starts when that process releases it.");
+                    $"Another process has locked '{entry.Path}', which prepared transaction {action.Id} needs: the "
+                    + "file Server starts when that process releases it.");
             }
         }
 
@@ -176,7 +179,7 @@ internal sealed partial class FileStore
         }
         catch (StoreRefusedException refused)
         {
-            throw new IOException($"Prepared action {action.Id} cannot lock its file: {refused.Message}", refused);
+            throw new IOException($"Prepared transaction {action.Id} cannot lock its file: {refused.Message}", refused);
         }
     }
 
