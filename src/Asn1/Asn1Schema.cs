@@ -33,11 +33,14 @@ public sealed class Asn1Schema
 
     private static readonly Lazy<Asn1Schema> Own = new(LoadOwn);
     private readonly Dictionary<(string Module, string Name), Asn1Type> _types;
+    private readonly Dictionary<(string Module, string Name), string> _imports;
 
     private Asn1Schema(IReadOnlyList<ModuleSyntax> modules)
     {
         Modules = [.. modules.Select(module => module.Name)];
         _types = new TypeResolver(modules).ResolveAll();
+        _imports = modules.SelectMany(module => module.Imports.Select(one => ((module.Name, one.Key), one.Value)))
+            .ToDictionary();
     }
 
     /// <summary>The modules of Ccr: every octet on every socket and in the log.</summary>
@@ -61,9 +64,10 @@ public sealed class Asn1Schema
     public IReadOnlyList<Asn1Type> TypesOf(string module) =>
         [.. _types.Where(type => type.Key.Module == module).Select(type => type.Value)];
 
-    /// <summary>A type; throws when there is none.</summary>
+    /// <summary>A type that a module defines or imports; throws when there is none.</summary>
     public Asn1Type Type(string module, string name) => _types.TryGetValue((module, name), out Asn1Type? type)
         ? type
+        : _imports.TryGetValue((module, name), out string? home) ? Type(home, name)
         : throw new Asn1Exception($"{module} has no type '{name}'; the modules are {string.Join(", ", Modules)}.");
 
     /// <summary>Decodes octets in BER; throws <see cref="Asn1Exception"/> with the path to what is wrong.</summary>

@@ -24,8 +24,8 @@ public sealed partial class LayoutTests
     /// <summary>A module imports only from those before it.</summary>
     private static readonly string[] Modules =
     [
-        "ACSE-AE-Title-Subset", "CCR", "CCR-Profile", "CCR-Link", "CCR-Session", "CCR-Location", "CCR-Files",
-        "CCR-Backup", "CCR-Parts", "CCR-Log",
+        "ACSE-AE-Title-Subset", "CCR", "CCR-Profile", "CCR-Status", "CCR-Link", "CCR-Session", "CCR-Location",
+        "CCR-Files", "CCR-Backup", "CCR-Parts", "CCR-Log",
     ];
 
     private static IEnumerable<SourceFile> Projects =>

@@ -11,7 +11,7 @@ public sealed class ModuleParserTests
         Assert.Equal(
             [
                 "ACSE-AE-Title-Subset", "CCR", "CCR-Backup", "CCR-Files", "CCR-Link", "CCR-Location", "CCR-Log",
-                "CCR-Parts", "CCR-Profile", "CCR-Session",
+                "CCR-Parts", "CCR-Profile", "CCR-Session", "CCR-Status",
             ],
             modules);
     }
@@ -33,6 +33,14 @@ public sealed class ModuleParserTests
         Assert.Equal(count, choice.Components.Count);
         Assert.True(choice.Extensible);
     }
+
+    [Fact]
+    public void The_status_types_keep_their_released_names() => Assert.All(
+        [
+            "Counter", "Server-status", "Peer-status", "Action-status", "Branch-status", "Orphan", "Health-report",
+            "Health-problem", "Health-reading",
+        ],
+        name => Assert.Same(Asn1Schema.Ccr.Type("CCR-Status", name), Asn1Schema.Ccr.Type("CCR-Session", name)));
 
     [Fact]
     public void Sizes_and_ranges_are_kept()

@@ -16,7 +16,7 @@ internal sealed class ScratchFolder : IDisposable
     /// <summary>Copies all modules; their names, those first that import nothing.</summary>
     internal IReadOnlyList<string> CopyModules()
     {
-        string[] order = ["ACSE-AE-Title-Subset.asn1", "CCR.asn1", "CCR-Profile.asn1"];
+        string[] order = ["ACSE-AE-Title-Subset.asn1", "CCR.asn1", "CCR-Profile.asn1", "CCR-Status.asn1"];
         string[] names = [.. Directory.GetFiles(Beside("asn1"), "*.asn1").Select(System.IO.Path.GetFileName)!];
         foreach (string name in names)
         {
