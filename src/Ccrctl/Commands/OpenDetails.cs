@@ -17,8 +17,12 @@ internal sealed class OpenDetails
     private OpenDetails(OpenTransactions open, IReadOnlyCollection<string> notes, bool isReported) =>
         (_open, _notes, _isReported) = (open, notes, isReported);
 
-    /// <summary>The columns that follow those of list. An older manager's list has none.</summary>
-    public string[] Columns => _isReported ? ["program", "process", "user", "servers", "locks", "waiters"] : [];
+    /// <summary>
+    /// The columns that follow those of list. An older manager reports none. A pipe gets none, because a script may
+    /// read the rest of a line as its note.
+    /// </summary>
+    public string[] ColumnsFor(Terminal terminal) =>
+        _isReported && terminal.DrawsTables ? ["program", "process", "user", "servers", "locks", "waiters"] : [];
 
     public static async Task<OpenDetails> OfAsync(OperatorClient manager, Actions actions, CancellationToken cancel)
     {
@@ -73,12 +77,12 @@ internal sealed class OpenDetails
         return json;
     }
 
-    /// <summary>The values of <see cref="Columns"/>.</summary>
+    /// <summary>The values of <see cref="ColumnsFor"/>.</summary>
     public string[] Cells(ActionStatus action)
     {
         OpenTransaction open = Of(action);
         string[] waiters = [.. open.Locks.SelectMany(one => one.Lock.Waiters).Distinct().Select(id => id.ToString())];
-        return !_isReported ? [] :
+        return
         [
             open.Program?.Name ?? "",
             open.Program is { ProcessId: > 0 } ? $"{open.Program.ProcessId}" : "",

@@ -66,10 +66,12 @@ public sealed class BlockerTests : IAsyncLifetime, IDisposable
                 (id, Program, Environment.ProcessId, Environment.UserName, "stock"),
                 ($"{one["action"]}", $"{one["program"]}", (int)one["process"]!, $"{one["user"]}",
                     $"{one["locks"]![0]!["name"]}"));
-            Assert.Contains(
-                $"\t{Program}\t{Environment.ProcessId}\t{Environment.UserName}\tosaka.files, tokyo.files"
-                + "\tosaka.files:stock\t",
-                await CcrctlAsync(node, 0, "list"));
+            string piped = await CcrctlAsync(node, 0, "list");
+            Assert.StartsWith("action\tsuperior\tstate\tage\toutcome\tbranches\tnote\n", piped);
+            StringWriter screen = new();
+            await CommandLine.RunAsync(
+                ["--data", node.Layout.Root, "list"], new(screen, screen, TextReader.Null, interactive: true), default);
+            Assert.All([$"{Environment.ProcessId}", "osaka.files:stock"], one => Assert.Contains(one, $"{screen}"));
         }
 
         await CcrctlAsync(_osaka, 0, "rollback", id);
