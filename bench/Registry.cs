@@ -20,6 +20,7 @@ internal static class Registry
         new LogForceBenchmark(),
         new LogOpenBenchmark(),
         new TwoNodeBenchmark(),
+        new NodeCommitBenchmark(),
         new NodeListsBenchmark(),
         new NodeReleaseBenchmark(),
         new TlsBenchmark(),

@@ -21,7 +21,9 @@ internal sealed class PairedFigure(string name, string unit, string baseline)
 
     internal Figure AtMost(double target) => Of($"{DbFigures.Text(target)} or less", ratio => ratio <= target);
 
-    private Figure Of(string target, Func<double, bool> holds)
+    internal Figure WithoutTarget() => Of(null, _ => true);
+
+    private Figure Of(string? target, Func<double, bool> holds)
     {
         double[] ratios = [.. _pairs.Select(pair => pair.Value / pair.Baseline).Order()];
         double median = Math.Round(LoadResult.Middle(ratios), 2);
