@@ -71,19 +71,19 @@ internal static class ListCommand
     private static void Print(
         Terminal terminal, Actions actions, OpenDetails details, int most, DatabaseStates? databases)
     {
-        string[] more = details.ColumnsFor(terminal);
+        string[] added = details.ColumnsFor(terminal);
         terminal.Table(
-            ["action", "superior", "state", "age", "outcome", "branches", "note", .. more],
+            ["action", "superior", "state", "age", "outcome", "branches", "note", .. added],
             actions.Items.Select(a => new[]
             {
                 a.Action.ToString(), a.Superior?.Value ?? "", StateWords.Of(a.State, terminal), Words.Age(a.AgeMs),
                 Words.Of(a.Outcome), string.Join(", ", a.Branches.Select(b => b.To)),
                 a.Damages.Count == 0 ? a.Note : $"DAMAGE at {a.Damages[0].Node}. {a.Note}",
-            }.Concat(more is [] ? [] : details.Cells(a)).ToArray()),
+            }.Concat(added is [] ? [] : details.Cells(a)).ToArray()),
             databases is null ? "No transaction is open."
                 : databases.Problems.Length == 0 ? "Nothing is held."
                 : "The manager holds nothing, but its databases need attention.",
-            details: more is [] ? [] : ["superior", "outcome", "branches"]);
+            details: added is [] ? [] : ["superior", "outcome", "branches"]);
         details.Remark(terminal);
         databases?.Remark(terminal);
         if (actions.Total > actions.Items.Count)
