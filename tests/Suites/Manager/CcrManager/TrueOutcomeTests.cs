@@ -52,16 +52,37 @@ public sealed class TrueOutcomeTests
     }
 
     [Fact]
+    public async Task A_Server_that_is_declared_gone_holds_up_neither_drain_nor_check()
+    {
+        await using ManagerFixture tokyo = await ManagerFixture.StartAsync("tokyo");
+        await using var files = await tokyo.ServerAsync("files", 1);
+        await using var bank = await tokyo.ServerAsync("bank", 1, NeverConfirms);
+        string id = await CommitUnconfirmedAsync(tokyo, "files", "bank");
+        Assert.Contains("is connected", await CcrctlAsync(tokyo, 1, ["server", "gone", "bank", .. Sure]));
+        Assert.Contains("knows no Server", await CcrctlAsync(tokyo, 1, ["server", "gone", "bnak", .. Sure]));
+        await tokyo.CrashAsync();
+        await tokyo.StartAsync();
+        await using var filesAgain = await tokyo.ServerAsync("files", 2);
+        await CcrctlAsync(tokyo, 1, "drain", "--timeout", "1ms");
+        await CcrctlAsync(tokyo, 2, "server", "gone", "bank");
+
+        Assert.Contains("waited for it: 1.", await CcrctlAsync(tokyo, 0, ["server", "gone", "bank", .. Sure]));
+
+        await AssertHazardEndsAsync(tokyo, id);
+    }
+
+    [Fact]
     public async Task A_node_that_is_declared_gone_holds_up_neither_drain_nor_check()
     {
         await using TwoNodes nodes = await TwoNodes.StartAsync(NeverConfirms);
         string id = await CommitUnconfirmedAsync(nodes.Tokyo, "tokyo.files", "osaka.files");
         Assert.Contains("is connected", await CcrctlAsync(nodes.Tokyo, 1, ["peer", "gone", "osaka", .. Sure]));
         await nodes.Osaka.CrashAsync();
+        using PeriodicTimer timer = new(TimeSpan.FromMilliseconds(10));
         using CancellationTokenSource limit = new(Patience);
         while ((await nodes.Tokyo.StatusAsync()).Peers.Any(peer => peer.State != "not connected"))
         {
-            await Task.Delay(10, limit.Token);
+            await timer.WaitForNextTickAsync(limit.Token);
         }
 
         Assert.Contains("waited for it: 1.", await CcrctlAsync(nodes.Tokyo, 0, ["peer", "gone", "osaka", .. Sure]));
