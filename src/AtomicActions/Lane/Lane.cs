@@ -286,10 +286,7 @@ public sealed class Lane
                 Clients.Closed = admission.Why;
                 break;
             case Restarted restarted:
-                Self = restarted.Self;
-                SelfTitle = AeTitle.Of(Self.Node);
-                SelfLabel = WirePhrases.ManagerLabel + Self.Node.Value;
-                Recovery.Restart(restarted);
+                Restart(restarted);
                 break;
             case LogFailed:
                 _failed = true;
@@ -297,6 +294,14 @@ public sealed class Lane
             default:
                 throw new InvariantException($"the lane knows no input {input.GetType().Name}");
         }
+    }
+
+    private void Restart(Restarted restarted)
+    {
+        Self = restarted.Self;
+        SelfTitle = AeTitle.Of(Self.Node);
+        SelfLabel = WirePhrases.ManagerLabel + Self.Node.Value;
+        Recovery.Restart(restarted);
     }
 
     private void End(SessionId session)
