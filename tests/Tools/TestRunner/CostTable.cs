@@ -8,7 +8,7 @@ internal sealed class CostTable(IEnumerable<Cost> rows)
     public const string File = "tests/costs.tsv";
 
     /// <summary>Budgets, in minutes on two idle cores. With the build and the lint they keep CI within 25.</summary>
-    public const double QuickMinutes = 2, IntegrationMinutes = 8, CiLongMinutes = 4.5;
+    public const double QuickMinutes = 2, IntegrationMinutes = 8, CiLongMinutes = 3;
 
     private const string Header = "group\tclass\ttier\tcores\tseconds";
 
