@@ -105,6 +105,8 @@ internal sealed class Options
                     : option == "--ci" ? Parts.Ci
                     : value();
                 break;
+            case "--slice" or "--area":
+                throw new UsageException($"--part has replaced {option}. {Parts.File} has the parts.");
             case "--jobs":
                 Jobs = Number(value(), 1, "--jobs takes a number above 0.");
                 break;

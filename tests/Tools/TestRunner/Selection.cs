@@ -18,8 +18,13 @@ internal static class Selection
         List<Cost> selected = narrowed.FindAll(row => options.Part is null
             ? options.Tiers.Contains(row.Class.Tier)
             : row.Class.Tier != Tier.Quick && parts.Of(row.Class) == options.Part);
-        IEnumerable<string> tiers = narrowed.Select(row => $"--{row.Class.Tier}".ToLowerInvariant()).Distinct();
+        IEnumerable<string> others = narrowed.Select(OptionFor).Distinct();
         return selected.Count > 0 ? selected : throw new UsageException(
-            narrowed.Count == 0 ? "no test matches." : $"no test matches. Try {string.Join(" or ", tiers)}.");
+            narrowed.Count == 0 ? "no test matches." : $"no test matches. Try {string.Join(" or ", others)} instead.");
+
+        string OptionFor(Cost row) =>
+            options.Part is null || row.Class.Tier == Tier.Quick ? $"--{row.Class.Tier}".ToLowerInvariant()
+            : parts.Of(row.Class) is var part and not Parts.Ci ? $"--part {part}"
+            : "--ci";
     }
 }

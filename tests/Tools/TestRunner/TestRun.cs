@@ -13,7 +13,8 @@ internal sealed class TestRun(Checkout checkout, Options options)
         checkout.Artifacts,
         options.Part is { } part ? $"test-{part}" : options.Tiers.Contains(Tier.Long) ? "test-long" : "test");
 
-    private string PassedFile => Path.Combine(Results, "passed");
+    /// <summary>A pass with other seeds does not count.</summary>
+    private string PassedFile => Path.Combine(Results, options.Seed == 0 ? "passed" : $"passed-{options.Seed}");
 
     /// <summary>Returns the exit code.</summary>
     public async Task<int> RunAsync()
@@ -42,9 +43,10 @@ internal sealed class TestRun(Checkout checkout, Options options)
         List<Cost> selected = WithoutPassed(Selection.Of(all, options, _parts));
         if (options.Lists || selected.Exists(row => row.Class.Tier == Tier.Long))
         {
+            double longest = selected.Select(row => row.Seconds / 60).DefaultIfEmpty().Max();
             await Console.Error.WriteLineAsync(
-                $"{selected.Count} classes take {selected.Sum(row => row.Minutes):0.0} minutes on two cores, "
-                + $"by {CostTable.File}.");
+                $"{selected.Count} classes take {Math.Max(selected.Sum(row => row.Minutes), longest):0.0} minutes or "
+                + $"more on two cores, by {CostTable.File}.");
         }
 
         if (options.Lists)
@@ -53,6 +55,7 @@ internal sealed class TestRun(Checkout checkout, Options options)
             return 0;
         }
 
+        Console.CancelKeyPress += (_, _) => Console.WriteLine("The run is incomplete. --resume continues it.");
         await ExecuteAsync(selected, report);
         if (options.Records)
         {

@@ -45,6 +45,17 @@ public sealed class SelectionTests
         runs,
         NamesOf(Selection.Of(Selection.WithRepetitions(s_classes), Options.Parse(line.Split(' '), g => g), s_parts)));
 
+    [Theory]
+    [InlineData("--part nodes --class Cheap", "Try --ci instead")]
+    [InlineData("--ci --class First", "Try --part nodes instead")]
+    [InlineData("--class First", "Try --long instead")]
+    [InlineData("--slice 3", "--part has replaced --slice")]
+    public void A_command_that_selects_nothing_names_one_that_does(string line, string advice) => Assert.Contains(
+        advice,
+        Assert.Throws<UsageException>(() => Selection.Of(s_classes, Options.Parse(line.Split(' '), g => g), s_parts))
+            .Message,
+        StringComparison.Ordinal);
+
     [Fact]
     public void A_long_class_in_no_part_stops_CI()
     {
