@@ -11,7 +11,7 @@ namespace Ccr.Samples.CounterServer;
 /// </summary>
 internal static class Requests
 {
-    /// <summary>Whoever can connect can send requests. On a network, use TLS and authenticate the callers.</summary>
+    /// <summary>Any caller can send requests. On a network, use TLS and authenticate the callers.</summary>
     public static Socket Listen(string path)
     {
         File.Delete(path); // A killed process leaves it behind. The journal's lock excludes a running one.

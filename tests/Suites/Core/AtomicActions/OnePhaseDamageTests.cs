@@ -4,7 +4,7 @@ using Ccr.TestSupport.Core;
 
 namespace Ccr.AtomicActions.Tests;
 
-/// <summary>A one-phase commit reports what happened, whoever crashes (SEM-4, SEM-5).</summary>
+/// <summary>A one-phase commit reports what happened, whichever side crashes (SEM-4, SEM-5).</summary>
 public sealed class OnePhaseDamageTests
 {
     private readonly Cluster _cluster = new(null, "tokyo");

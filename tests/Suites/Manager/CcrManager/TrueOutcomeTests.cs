@@ -9,7 +9,7 @@ namespace Ccr.CcrManager.Tests;
 [Trait("Category", "Integration")]
 public sealed class TrueOutcomeTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(20);
     private static readonly string[] Sure = ["--yes", "--i-know"];
 
     [Theory]
@@ -48,7 +48,7 @@ public sealed class TrueOutcomeTests
         Commit order = await bank.ExpectAsync<Commit>();
         Assert.False(called.Task.IsCompleted);
         bank.Say(new Done(order.Server, order.Action, order.Branch, DoneOutcome.Committed, ""));
-        await called.Task.WaitAsync(Patience);
+        await called.Task.WaitAsync(WaitLimit);
     }
 
     [Fact]
@@ -79,7 +79,7 @@ public sealed class TrueOutcomeTests
         Assert.Contains("is connected", await CcrctlAsync(nodes.Tokyo, 1, ["peer", "gone", "osaka", .. Sure]));
         await nodes.Osaka.CrashAsync();
         using PeriodicTimer timer = new(TimeSpan.FromMilliseconds(10));
-        using CancellationTokenSource limit = new(Patience);
+        using CancellationTokenSource limit = new(WaitLimit);
         while ((await nodes.Tokyo.StatusAsync()).Peers.Any(peer => peer.State != "not connected"))
         {
             await timer.WaitForNextTickAsync(limit.Token);
@@ -105,7 +105,7 @@ public sealed class TrueOutcomeTests
     {
         Assert.Equal(30_000, action.AtManager.ConfirmWaitMs);
         action.AtManager.ConfirmWaitMs = 50;
-        CcrOutcome outcome = await action.CommitAsync().WaitAsync(Patience);
+        CcrOutcome outcome = await action.CommitAsync().WaitAsync(WaitLimit);
         Assert.True(outcome is { IsCommitted: true, IsUnconfirmed: true, Damages: [] });
     }
 

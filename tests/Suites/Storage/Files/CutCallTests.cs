@@ -12,7 +12,7 @@ namespace Ccr.Resources.Files.Tests;
 public sealed class CutCallTests
 {
     private const string Tokyo = "tokyo.files";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(20);
 
     [Theory]
     [InlineData(false)] // a Server of 0.5.0 checks its limits part by part
@@ -33,7 +33,7 @@ public sealed class CutCallTests
             Addresses = [listener.Address],
         };
         await using CcrServer server = CcrServer.Start(options, new FileBranches(bench.Store, disk));
-        await server.Registered.WaitAsync(Patience);
+        await server.Registered.WaitAsync(WaitLimit);
         await using CcrClient client = await CcrClient.ConnectAsync(manager.Layout.ManagerSocket);
         await using CcrFiles files = new();
         await using AtomicAction action = await client.TransOpenAsync([Tokyo]);
@@ -48,15 +48,15 @@ public sealed class CutCallTests
         if (cancels)
         {
             await cancel.CancelAsync();
-            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call.WaitAsync(Patience));
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call.WaitAsync(WaitLimit));
         }
         else
         {
             Answer(connection, new FilesRefused(second.Reference, new Refusal(RefusalCode.Limit, "Too large.")));
-            await Assert.ThrowsAsync<CcrRefusedException>(() => call.WaitAsync(Patience));
+            await Assert.ThrowsAsync<CcrRefusedException>(() => call.WaitAsync(WaitLimit));
         }
 
-        await Assert.ThrowsAsync<CcrRefusedException>(() => read.WaitAsync(Patience));
+        await Assert.ThrowsAsync<CcrRefusedException>(() => read.WaitAsync(WaitLimit));
         await Assert.ThrowsAsync<CcrRolledBackException>(() => action.CommitAsync());
     }
 
@@ -77,6 +77,6 @@ public sealed class CutCallTests
         public void OnClosed(FramedConnection connection, string reason) => _received.Writer.TryComplete();
 
         internal Task<(FramedConnection, FilesRequest)> NextAsync() =>
-            _received.Reader.ReadAsync().AsTask().WaitAsync(Patience);
+            _received.Reader.ReadAsync().AsTask().WaitAsync(WaitLimit);
     }
 }

@@ -11,7 +11,7 @@ internal sealed partial class ModelRun(int seed, Dictionary<string, int> seen) :
     private const int MemoryOctets = 5 << 20;
     private const int TransactionsMax = 4;
     private static readonly string[] Names = ["a", "b", "c"];
-    private static readonly TimeSpan PastEveryLimit = TimeSpan.FromSeconds(4), Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan PastEveryLimit = TimeSpan.FromSeconds(4), WaitLimit = TimeSpan.FromSeconds(30);
     private static readonly byte[] Noise = MakeNoise();
 
     private readonly Random _random = new(seed);
@@ -69,7 +69,7 @@ internal sealed partial class ModelRun(int seed, Dictionary<string, int> seen) :
         else if (one.Unsent.TryDequeue(out FilesRequest? part))
         {
             Note(one, "later part");
-            Assert.IsType<FilesReply>(await _bench.Store.ServeAsync(part).AsTask().WaitAsync(Patience));
+            Assert.IsType<FilesReply>(await _bench.Store.ServeAsync(part).AsTask().WaitAsync(WaitLimit));
         }
         else if (!one.IsPrepared)
         {
@@ -137,14 +137,14 @@ internal sealed partial class ModelRun(int seed, Dictionary<string, int> seen) :
             await FinishAsync(blockers[0], whileOneWaits: true);
         }
 
-        Compare(one, path, call, parts, await asked.WaitAsync(Patience));
+        Compare(one, path, call, parts, await asked.WaitAsync(WaitLimit));
     }
 
     private async Task TimeOutAsync(ModelTransaction one, Task<FilesMessage> asked)
     {
         Note(one, "timeout");
         _bench.Time.Advance(PastEveryLimit);
-        Assert.Equal(RefusalCode.Deadlock, Assert.IsType<FilesRefused>(await asked.WaitAsync(Patience)).Refusal.Code);
+        Assert.Equal(RefusalCode.Deadlock, Assert.IsType<FilesRefused>(await asked.WaitAsync(WaitLimit)).Refusal.Code);
         Assert.Equal(AnswerKind.Refused, _bench.Prepare(one.Id).Kind);
         _model.End(one, commits: false);
     }
