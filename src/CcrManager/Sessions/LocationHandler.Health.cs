@@ -34,6 +34,11 @@ internal sealed partial class LocationHandler
         {
             Servers.Failed(KnownServers.LocationServer, "", hasExisted: true);
         }
+        else if (registry.IsConnected(lookUp.Server))
+        {
+            // It has connected during the lookup. Transactions now find it without one, so none would end a report.
+            Servers.Found(lookUp.Server, self);
+        }
         else if (isWanted)
         {
             Servers.Failed(
