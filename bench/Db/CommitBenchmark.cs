@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Ccr.Bench.Replicas;
 using Ccr.Databases.Testing;
 
@@ -8,20 +9,27 @@ internal sealed class CommitBenchmark(string name, string summary, params Commit
 {
     private const string Released = "released-";
 
-    /// <summary>The JIT compiler needs that long to optimize a way, if all warm up at once on two CPUs.</summary>
-    private const double WarmSecondsOfWay = 18;
+    /// <summary>The JIT compilers of a way have settled when they work for less than this share of a round.</summary>
+    private const double SettledJitShare = 0.02;
+
+    private const int WarmRoundSeconds = 5, WarmRoundsMax = 40;
+
+    private static readonly int[] s_clients = [1, 8, 64];
 
     public static CommitBenchmark TwoDatabases => new(
         "db-commit", "RunAsync and a scope over two databases, against the protocol by hand and plain Npgsql",
         new("ccr-run", "protocol", 0.92) { HasDetails = true }, new("ccr-run", "scope", 1.1),
-        new("ccr-scope", "scope", 1.0), new("ccr-run", "separate", null));
+        new("ccr-scope", "scope", 1.0), new("ccr-run", "separate"));
 
     public static CommitBenchmark OneDatabase => new(
         "db-one", "RunAsync over one database, against plain Npgsql", new Ratio("ccr-one", "one", 0.9));
 
     public static CommitBenchmark Service => new(
-        "db-service", "RunAsync with a call to a service, against the last release and separate commits",
-        new("ccr-call", $"{Released}call", 1.0), new("ccr-call", "call", null));
+        "db-service", "RunAsync with a call to a service, against commits by hand and the last release",
+        new("ccr-call", "hand-call", 0.6, 0.72, 0.75), new("ccr-call", $"{Released}call", 1.0), new("ccr-call", "call"))
+    {
+        Counted = [("ccr-call", 45_000), ("hand-call", null)],
+    };
 
     public static CommitBenchmark LastRelease => new(
         "db-release", "RunAsync over two databases, against the last release",
@@ -32,6 +40,9 @@ internal sealed class CommitBenchmark(string name, string summary, params Commit
     public string Group => "db";
 
     public string Summary => summary;
+
+    /// <summary>The ways whose work is counted, each with the most bytes that are good with 64 clients.</summary>
+    private (string Way, int? BytesMax)[] Counted { get; init; } = [];
 
     public async Task RunAsync(IReport report, CancellationToken cancellation)
     {
@@ -47,19 +58,42 @@ internal sealed class CommitBenchmark(string name, string summary, params Commit
             }
 
             report.Progress($"{Name}: warming up");
-            double warmSeconds = ReplicaServers.IsQuick ? 1 : WarmSecondsOfWay * ways.Count;
-            await Task.WhenAll(ways.Values.Select(way => way.TurnAsync(clients: 2, warmSeconds)));
-            foreach (int clients in (int[])[1, 8, 64])
+            report.Add(await WarmUpAsync([.. ways.Values], cancellation));
+            foreach (int clients in s_clients)
             {
                 report.Progress($"{Name}: {DbFigures.Clients(clients)}");
                 List<Dictionary<string, CommitTurn>> rounds = await RoundsAsync(ways, clients, cancellation);
                 ratios.SelectMany(ratio => ratio.FiguresOf(rounds, clients)).ToList().ForEach(report.Add);
+                foreach ((string way, int? bytesMax) in Counted)
+                {
+                    CommitCounts.FiguresOf(
+                        $"{way}, {DbFigures.Clients(clients)}", [.. rounds.Select(round => round[way])],
+                        await CommitCounts.StatementsAsync(servers, ways[way], clients),
+                        clients == s_clients[^1] ? bytesMax : null).ToList().ForEach(report.Add);
+                }
             }
         }
         finally
         {
             await Task.WhenAll(ways.Values.Select(way => way.DisposeAsync().AsTask()));
         }
+    }
+
+    /// <summary>Runs all ways at once, each until its JIT compilers have settled. The figure is that time.</summary>
+    internal static async Task<Figure> WarmUpAsync(CommitWay[] ways, CancellationToken cancellation)
+    {
+        long start = Stopwatch.GetTimestamp();
+        for (int left = ReplicaServers.IsQuick ? 1 : WarmRoundsMax; left > 0 && ways.Length > 0; left--)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            CommitTurn[] turns = await Task.WhenAll(
+                ways.Select(way => way.TurnAsync(clients: 2, ReplicaServers.IsQuick ? 1 : WarmRoundSeconds)));
+            ways = [.. ways.Where((_, at) => turns[at].JitSeconds > SettledJitShare * turns[at].Seconds)];
+        }
+
+        return new Figure(
+            ways.Length == 0 ? "warm-up, until the JIT compiler has settled" : "warm-up, ended before the JIT settled",
+            Math.Round(Stopwatch.GetElapsedTime(start).TotalSeconds), "s", null, null, null, true);
     }
 
     private static async Task<CommitWay> StartAsync(string way, ReplicaServers servers) => await CommitWay.StartAsync(
@@ -87,8 +121,11 @@ internal sealed class CommitBenchmark(string name, string summary, params Commit
         return rounds[1..];
     }
 
-    /// <summary>The throughput of a way against that of a baseline, and its lowest good value.</summary>
-    internal sealed record Ratio(string Way, string Baseline, double? Target)
+    /// <summary>The throughput of a way against that of a baseline.</summary>
+    /// <param name="Way">What is measured.</param>
+    /// <param name="Baseline">What it is compared with.</param>
+    /// <param name="Targets">The lowest good values: none, one for all, or one for each number of clients.</param>
+    internal sealed record Ratio(string Way, string Baseline, params double[] Targets)
     {
         private const double BytesTarget = 2, P99Target = 1.2;
 
@@ -97,8 +134,13 @@ internal sealed class CommitBenchmark(string name, string summary, params Commit
 
         public IEnumerable<Figure> FiguresOf(List<Dictionary<string, CommitTurn>> rounds, int clients)
         {
-            Figure rate = Paired("", "a second", turn => turn.Count / turn.Seconds).AtLeast(Target ?? 0);
-            yield return Target is null ? rate with { Reach = null } : rate;
+            PairedFigure rate = Paired("", "a second", turn => turn.Count / turn.Seconds);
+            yield return Targets switch
+            {
+                [] => rate.WithoutTarget(),
+                [var target] => rate.AtLeast(target),
+                _ => rate.AtLeast(Targets[Array.IndexOf(s_clients, clients)]),
+            };
             if (HasDetails)
             {
                 yield return Paired(", allocated", "bytes", turn => turn.Bytes / turn.Count).AtMost(BytesTarget);

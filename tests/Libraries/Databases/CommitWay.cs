@@ -9,7 +9,12 @@ namespace Ccr.Databases.Testing;
 /// <param name="Seconds">The turn's length.</param>
 /// <param name="P99Seconds">The 99th percentile of their times.</param>
 /// <param name="Bytes">What its processes have allocated.</param>
-public sealed record CommitTurn(double Count, double Seconds, double P99Seconds, double Bytes);
+/// <param name="WorkItems">What their thread pools have run.</param>
+/// <param name="Messages">What they have sent to each other, beside HTTP.</param>
+/// <param name="JitSeconds">The time that their JIT compilers have worked.</param>
+public sealed record CommitTurn(
+    double Count, double Seconds, double P99Seconds, double Bytes, double WorkItems, double Messages,
+    double JitSeconds);
 
 /// <summary>The program tests/Programs/CommitWays, and the service that it calls, if any.</summary>
 public sealed class CommitWay : IAsyncDisposable
@@ -46,9 +51,15 @@ public sealed class CommitWay : IAsyncDisposable
         await Task.WhenAll(_processes.Select(one => AskAsync(one, Nothing)));
         CommitTurn turn = await AskAsync(
             _processes.Peek(), string.Create(CultureInfo.InvariantCulture, $"{clients} {seconds} {count} {way}"));
-        return _processes.Count == 1
-            ? turn
-            : turn with { Bytes = turn.Bytes + (await AskAsync(_processes.Last(), Nothing)).Bytes };
+        if (_processes.Count == 1)
+        {
+            return turn;
+        }
+
+        CommitTurn service = await AskAsync(_processes.Last(), Nothing);
+        return new CommitTurn(
+            turn.Count, turn.Seconds, turn.P99Seconds, turn.Bytes + service.Bytes, turn.WorkItems + service.WorkItems,
+            turn.Messages + service.Messages, turn.JitSeconds + service.JitSeconds);
     }
 
     /// <summary>Stops the caller, and then the service.</summary>
@@ -69,6 +80,6 @@ public sealed class CommitWay : IAsyncDisposable
         await process.Input.WriteLineAsync(line.TrimEnd());
         double[] numbers = [.. (await process.ExpectLineAsync(limit: TimeSpan.FromMinutes(5))).Split(' ')
             .Select(number => double.Parse(number, CultureInfo.InvariantCulture))];
-        return new CommitTurn(numbers[0], numbers[1], numbers[2], numbers[3]);
+        return new CommitTurn(numbers[0], numbers[1], numbers[2], numbers[3], numbers[5], numbers[6], numbers[7]);
     }
 }

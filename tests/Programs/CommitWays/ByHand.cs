@@ -28,16 +28,16 @@ internal sealed class ByHand(string orders, string stock) : IAsyncDisposable
         await transaction.CommitAsync();
     }
 
+    public static async Task ExecuteAsync(NpgsqlConnection connection, string sql)
+    {
+        await using NpgsqlCommand command = new(sql, connection);
+        await command.ExecuteNonQueryAsync();
+    }
+
     public async ValueTask DisposeAsync()
     {
         await _orders.DisposeAsync();
         await _stock.DisposeAsync();
-    }
-
-    private static async Task ExecuteAsync(NpgsqlConnection connection, string sql)
-    {
-        await using NpgsqlCommand command = new(sql, connection);
-        await command.ExecuteNonQueryAsync();
     }
 
     /// <summary>Two separate commits, or the three steps of Ccr's protocol with none of its checks.</summary>

@@ -4,7 +4,7 @@ namespace Ccr.CommitWays;
 
 /// <summary>
 /// A caller that updates orders, and a service that updates stock. The ways are "call" and "service", which commit
-/// separately, and "ccr-call" and "ccr-service".
+/// separately, "ccr-call" and "ccr-service", and those of <see cref="HandServices"/>.
 /// </summary>
 internal static class Services
 {
@@ -24,9 +24,12 @@ internal static class Services
         app.MapPost("/{row:int}", async (int row) => await (ccr is null
             ? ByHand.OneAsync(plain, row)
             : Work.UpdateAsync(await ccr.OpenAsync("stock"), row)));
+        await (way == "hand-service" ? HandServices.ServeAsync(app, plain) : Task.CompletedTask);
         await app.StartAsync();
         using HttpClient http = app.Services.GetRequiredService<IHttpClientFactory>().CreateClient();
-        await Turns.ServeAsync(way, _ => ccr is null ? row => ByHand.OneAsync(plain, row, CallAsync) : RunAsync);
+        Func<int, Task> transact = way == "hand-call" ? await HandServices.ConnectAsync(http, address, plain)
+            : ccr is null ? row => ByHand.OneAsync(plain, row, CallAsync) : RunAsync;
+        await Turns.ServeAsync(way, _ => transact);
         await app.StopAsync();
 
         Task RunAsync(int row) => ccr.RunAsync(async cancel =>
@@ -35,10 +38,12 @@ internal static class Services
             await CallAsync(row);
         });
 
-        async Task CallAsync(int row)
-        {
-            using HttpResponseMessage response = await http.PostAsync(new Uri(address, $"{row}"), null);
-            response.EnsureSuccessStatusCode();
-        }
+        Task CallAsync(int row) => PostAsync(http, new Uri(address, $"{row}"));
+    }
+
+    public static async Task PostAsync(HttpClient http, Uri address)
+    {
+        using HttpResponseMessage response = await http.PostAsync(address, null);
+        response.EnsureSuccessStatusCode();
     }
 }

@@ -6,7 +6,7 @@ namespace Ccr.CommitWays;
 /// <summary>
 /// Runs a turn for each line of input, "CLIENTS SECONDS COUNT [WAY]". Each client works for that time, and for at
 /// least that many transactions. The answer has the transactions, the seconds, the 99th percentile in seconds, and the
-/// bytes and CPU seconds of the process since the last answer.
+/// <see cref="Counts"/> of the process since the last answer.
 /// </summary>
 internal static class Turns
 {
@@ -15,21 +15,24 @@ internal static class Turns
     public static async Task ServeAsync(string way, Func<string, Func<int, Task>> named)
     {
         await Console.Out.WriteLineAsync("ready");
-        (long bytes, TimeSpan cpu) = (0, default);
+        double[] before = Counts.Read();
         while (Console.ReadLine()?.Split(' ') is [var clients, var seconds, var count, .. var other])
         {
             Func<int, Task> transact = named(other.FirstOrDefault(way));
             long start = Stopwatch.GetTimestamp();
             List<double>[] each = await Task.WhenAll(Enumerable.Range(0, (int)Number(clients)).Select(
                 client => Task.Run(() => WorkAsync(transact, client, start, Number(seconds), (int)Number(count)))));
-            TimeSpan took = Stopwatch.GetElapsedTime(start), cpuNow = Environment.CpuUsage.TotalTime;
-            long bytesNow = GC.GetTotalAllocatedBytes(precise: true);
+            TimeSpan took = Stopwatch.GetElapsedTime(start);
+            double[] now = Counts.Read();
             double[] times = [.. each.SelectMany(one => one).Order()];
-            await Console.Out.WriteLineAsync(string.Create(
-                CultureInfo.InvariantCulture,
-                $"{times.Length} {took.TotalSeconds} {times.ElementAtOrDefault(times.Length * 99 / 100)} "
-                + $"{bytesNow - bytes} {(cpuNow - cpu).TotalSeconds}"));
-            (bytes, cpu) = (GC.GetTotalAllocatedBytes(precise: true), Environment.CpuUsage.TotalTime);
+            double[] answer =
+            [
+                times.Length, took.TotalSeconds, times.ElementAtOrDefault(times.Length * 99 / 100),
+                .. now.Zip(before, (one, earlier) => one - earlier),
+            ];
+            string line = string.Join(' ', answer.Select(number => number.ToString(CultureInfo.InvariantCulture)));
+            before = Counts.Read();
+            await Console.Out.WriteLineAsync(line);
         }
     }
 
