@@ -63,8 +63,9 @@ public sealed class PrivateMembersTests
 
     [Fact]
     public void The_manual_has_the_table() => Assert.Equal(
-        NameTable.Rows.Select(use =>
-            $"| {use.Library} | {(use.IsGuarantee ? "guarantee" : "convenience")} | {use.Purpose} | {use.Without} |"),
+        NameTable.Rows.GroupBy(
+            use => $"{(use.IsGuarantee ? "guarantee" : "convenience")} | {use.Purpose} | {use.Without}",
+            (text, uses) => $"| {string.Join(", ", uses.Select(use => use.Library))} | {text} |"),
         File.ReadLines(Path.Combine(ThisBuild.RepositoryRoot, "docs/reference/hosting.md"))
             .SkipWhile(line => line != "| Library | Serves a | What Ccr does | Without the members |").Skip(2)
             .TakeWhile(line => line.Length > 0));

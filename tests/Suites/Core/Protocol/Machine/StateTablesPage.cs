@@ -59,16 +59,14 @@ internal static partial class StateTablesPage
         foreach (TState state in Enum.GetValues<TState>())
         {
             page.Append($"| **{state}** | | **{Summary(source, state)}** | |\n");
-            foreach (TEvent happening in Enum.GetValues<TEvent>())
-            {
-                Cell<TState, TAction> cell = cellOf(state, happening);
-                string label = Summary(source, happening).Split(": ", 2)[0];
-                if (cell.Verdict is Verdict.Do or Verdict.Drop)
-                {
-                    string done = cell.Verdict == Verdict.Drop ? "passed over" : Words(source, cell.Action);
-                    page.Append($"| | {label} | {done} | {cell.Next} |\n");
-                }
-            }
+            page.AppendJoin(
+                "",
+                from happening in Enum.GetValues<TEvent>()
+                let cell = cellOf(state, happening)
+                where cell.Verdict is Verdict.Do or Verdict.Drop
+                let done = cell.Verdict == Verdict.Drop ? "passed over" : Words(source, cell.Action)
+                group Summary(source, happening).Split(": ", 2)[0] by $"{done} | {cell.Next}" into events
+                select $"| | {string.Join(", ", events)} | {events.Key} |\n");
         }
     }
 
