@@ -112,7 +112,7 @@ internal sealed class TraceSearch(AtomicActionId action)
         }
     }
 
-    private ReadOnlySpan<byte> Suffix => action.Suffix.Octets; // empty for form 2, which every entry then has
+    private byte[] Suffix { get; } = [.. action.Suffix.Octets]; // empty for form 2, which every entry then has
 
     private void Take(IReadOnlyList<TraceEvent> events)
     {

@@ -22,6 +22,7 @@ internal sealed class TraceStore : IDisposable
     private readonly NodeName _self;
     private readonly long _octetsMax;
     private readonly BerWriter _writer = new();
+    private readonly List<Arrow> _entry = [];
     private readonly Lock _lock = new();
     private readonly string[] _paths;
     private FileStream? _file;
@@ -57,20 +58,16 @@ internal sealed class TraceStore : IDisposable
         }
 
         long nowUs = (at - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
-        TraceEvent[] events = new TraceEvent[traced.Count];
-        for (int i = 0; i < events.Length; i++)
-        {
-            Traced one = traced[i];
-            events[i] = new TraceEvent(one.Action, nowUs, _self, one.From, one.To, one.What);
-        }
-
         lock (_lock)
         {
-            foreach (TraceEvent[] entry in events.Length <= EventsPerEntryMax
-                ? [events]
-                : events.Chunk(EventsPerEntryMax))
+            for (int i = 0; i < traced.Count; i++)
             {
-                Append(new TraceReply(0, entry));
+                _entry.Add(new Arrow(traced[i], nowUs, _self));
+                if (_entry.Count == EventsPerEntryMax || i == traced.Count - 1)
+                {
+                    Append(_entry);
+                    _entry.Clear();
+                }
             }
         }
     }
@@ -135,7 +132,7 @@ internal sealed class TraceStore : IDisposable
     private FileStream OpenFile() =>
         new(_paths[_current], FileMode.OpenOrCreate, FileAccess.ReadWrite, Shared, bufferSize: 0);
 
-    private void Append(TraceReply entry)
+    private void Append(List<Arrow> entry)
     {
         if (_file is null)
         {
@@ -145,7 +142,7 @@ internal sealed class TraceStore : IDisposable
         try
         {
             _writer.Reset();
-            entry.Write(_writer);
+            TraceReply.Write(_writer, reference: 0, entry);
             if (_file.Position + _writer.Length > _octetsMax)
             {
                 _file.Dispose();
@@ -167,5 +164,11 @@ internal sealed class TraceStore : IDisposable
         ManagerLog.TraceOff(Logger, failure.Message);
         _file?.Dispose();
         _file = null;
+    }
+
+    private readonly record struct Arrow(Traced Traced, long TimeUs, NodeName Node) : IBerValue
+    {
+        public void Write(BerWriter writer, int tag) =>
+            TraceEvent.Write(writer, tag, Traced.Action, TimeUs, Node, Traced.From, Traced.To, Traced.What);
     }
 }

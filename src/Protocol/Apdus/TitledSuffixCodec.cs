@@ -60,7 +60,7 @@ public static class TitledSuffixCodec
         }
         else
         {
-            writer.WriteOctets(OctetsTag, suffix.Octets);
+            writer.WriteOctets(OctetsTag, suffix.OctetsIn(stackalloc byte[Suffix.CounterOctets]));
         }
     }
 

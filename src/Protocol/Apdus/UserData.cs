@@ -59,7 +59,7 @@ public sealed class UserData : IEquatable<UserData>
     internal static UserData Read(ref BerReader reader, int tag)
     {
         BerReader inner = reader.Enter(tag);
-        List<External> values = [];
+        List<External> values = new(1);
         while (!inner.AtEnd)
         {
             if (values.Count == Limits.ListItemsMax)

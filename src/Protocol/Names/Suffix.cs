@@ -10,28 +10,36 @@ namespace Ccr.Protocol.Names;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly struct Suffix : IEquatable<Suffix>
 {
-    private readonly byte[]? _octets;
-    private readonly long _integer;
-    private readonly bool _isInteger;
+    /// <summary>Form 1 of this length is kept as epoch and counter, so our own suffixes need no array.</summary>
+    internal const int CounterOctets = sizeof(uint) + sizeof(ulong);
 
-    private Suffix(byte[]? octets, long integer, bool isInteger)
+    private readonly byte[]? _octets;
+    private readonly long _number;
+    private readonly uint _epoch;
+    private readonly Shape _shape;
+
+    private Suffix(Shape shape, byte[]? octets = null, long number = 0, uint epoch = 0) =>
+        (_shape, _octets, _number, _epoch) = (shape, octets, number, epoch);
+
+    private enum Shape
     {
-        _octets = octets;
-        _integer = integer;
-        _isInteger = isInteger;
+        None,
+        Octets,
+        Counter,
+        Integer,
     }
 
     /// <summary>True for form 2.</summary>
-    public bool IsInteger => _isInteger;
+    public bool IsInteger => _shape == Shape.Integer;
 
     /// <summary>True for <c>default</c>.</summary>
-    public bool IsNone => _octets is null && !_isInteger;
+    public bool IsNone => _shape == Shape.None;
 
     /// <summary>The octets of form 1; empty for form 2.</summary>
-    public ReadOnlySpan<byte> Octets => _octets;
+    public ReadOnlySpan<byte> Octets => _shape == Shape.Counter ? OctetsIn(new byte[CounterOctets]) : _octets;
 
     /// <summary>The integer of form 2; 0 for form 1.</summary>
-    public long Integer => _integer;
+    public long Integer => IsInteger ? _number : 0;
 
     /// <summary>Form 1.</summary>
     public static Suffix OfOctets(ReadOnlySpan<byte> octets)
@@ -41,54 +49,43 @@ public readonly struct Suffix : IEquatable<Suffix>
             throw new ArgumentException($"A suffix has 1 to {Limits.SuffixOctetsMax} octets, not {octets.Length}.");
         }
 
-        return new Suffix(octets.ToArray(), 0, false);
+        return octets.Length == CounterOctets
+            ? OfCounter(BinaryPrimitives.ReadUInt32BigEndian(octets), BinaryPrimitives.ReadUInt64BigEndian(octets[4..]))
+            : new Suffix(Shape.Octets, octets.ToArray());
     }
 
     /// <summary>Form 2.</summary>
-    public static Suffix OfInteger(long value) => new(null, value, true);
+    public static Suffix OfInteger(long value) => new(Shape.Integer, number: value);
 
     /// <summary>
     /// The suffix of an action or a branch that we number: epoch (4 octets) and counter (8 octets), big-endian.
     /// </summary>
-    public static Suffix OfCounter(uint epoch, ulong counter)
-    {
-        byte[] octets = new byte[12];
-        BinaryPrimitives.WriteUInt32BigEndian(octets, epoch);
-        BinaryPrimitives.WriteUInt64BigEndian(octets.AsSpan(4), counter);
-        return new Suffix(octets, 0, false);
-    }
+    public static Suffix OfCounter(uint epoch, ulong counter) =>
+        new(Shape.Counter, number: unchecked((long)counter), epoch: epoch);
 
     /// <summary>Reads epoch and counter back from a suffix that <see cref="OfCounter"/> shaped.</summary>
     public bool TryGetCounter(out uint epoch, out ulong counter)
     {
-        epoch = 0;
-        counter = 0;
-        if (_octets is not { Length: 12 })
-        {
-            return false;
-        }
-
-        epoch = BinaryPrimitives.ReadUInt32BigEndian(_octets);
-        counter = BinaryPrimitives.ReadUInt64BigEndian(_octets.AsSpan(4));
-        return true;
+        (epoch, counter) = (_epoch, _shape == Shape.Counter ? unchecked((ulong)_number) : 0);
+        return _shape == Shape.Counter;
     }
 
     /// <summary>The hash that chooses the lane of an atomic action (asn1/CCR-Link.asn1).</summary>
     public uint StableHash()
     {
-        if (!_isInteger)
+        if (!IsInteger)
         {
-            return Names.StableHash.Of(_octets);
+            return Names.StableHash.Of(OctetsIn(stackalloc byte[CounterOctets]));
         }
 
         Span<byte> octets = stackalloc byte[8];
-        BinaryPrimitives.WriteInt64BigEndian(octets, _integer);
+        BinaryPrimitives.WriteInt64BigEndian(octets, _number);
         return Names.StableHash.Of(octets);
     }
 
     /// <inheritdoc/>
-    public bool Equals(Suffix other) => _isInteger == other._isInteger && _integer == other._integer
-        && Octets.SequenceEqual(other.Octets);
+    public bool Equals(Suffix other) => _shape == other._shape && _number == other._number && _epoch == other._epoch
+        && _octets.AsSpan().SequenceEqual(other._octets);
 
     /// <inheritdoc/>
     public override bool Equals(object? obj) => obj is Suffix other && Equals(other);
@@ -97,7 +94,7 @@ public readonly struct Suffix : IEquatable<Suffix>
     public override int GetHashCode() => unchecked((int)StableHash());
 
     /// <summary>"EPOCH.COUNTER" for our own shape, "iN" for an integer, "x" and hexadecimal otherwise.</summary>
-    public override string ToString() => _isInteger ? $"i{_integer}"
+    public override string ToString() => IsInteger ? $"i{_number}"
         : TryGetCounter(out uint epoch, out ulong counter) ? $"{epoch}.{counter}"
         : "x" + Convert.ToHexStringLower(Octets);
 
@@ -131,6 +128,19 @@ public readonly struct Suffix : IEquatable<Suffix>
 
     /// <summary>True when they differ.</summary>
     public static bool operator !=(Suffix left, Suffix right) => !left.Equals(right);
+
+    /// <summary>As <see cref="Octets"/>, with room for <see cref="CounterOctets"/> in place of a new array.</summary>
+    internal ReadOnlySpan<byte> OctetsIn(Span<byte> room)
+    {
+        if (_shape != Shape.Counter)
+        {
+            return _octets;
+        }
+
+        BinaryPrimitives.WriteUInt32BigEndian(room, _epoch);
+        BinaryPrimitives.WriteInt64BigEndian(room[4..], _number);
+        return room[..CounterOctets];
+    }
 
     private static bool TryParseHex(ReadOnlySpan<char> hex, out Suffix suffix)
     {

@@ -58,15 +58,29 @@ public sealed record TraceRequest(long Reference, AtomicActionId Action)
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TraceReply(long Reference, IReadOnlyList<TraceEvent> Events) : LinkMessage, IReferenceMessage
 {
+    private const int Number = 13;
+
     /// <inheritdoc cref="TraceReply"/>
     public IReadOnlyList<TraceEvent> Events { get; init => field = ValueList.Of(value); } = ValueList.Of(Events);
 
-    private protected override int Alternative => 13;
+    private protected override int Alternative => Number;
 
-    private protected override void WriteFields(BerWriter writer)
+    /// <summary>Writes a whole reply from any values that write themselves as a <see cref="TraceEvent"/>.</summary>
+    internal static void Write<T>(BerWriter writer, long reference, IReadOnlyList<T> events)
+        where T : IBerValue
     {
-        writer.WriteInteger(C0, Reference);
-        writer.WriteList(C1, Events);
+        int mark = writer.Begin(BerTag.Context(Number));
+        WriteFields(writer, reference, events);
+        writer.End(mark);
+    }
+
+    private protected override void WriteFields(BerWriter writer) => WriteFields(writer, Reference, Events);
+
+    private static void WriteFields<T>(BerWriter writer, long reference, IReadOnlyList<T> events)
+        where T : IBerValue
+    {
+        writer.WriteInteger(C0, reference);
+        writer.WriteList(C1, events);
     }
 
     internal static TraceReply Read(ref BerReader reader) => new(
@@ -82,15 +96,20 @@ public sealed record TraceEvent(
     : IBerValue
 {
     /// <inheritdoc/>
-    public void Write(BerWriter writer, int tag)
+    public void Write(BerWriter writer, int tag) => Write(writer, tag, Action, TimeUs, Node, From, To, What);
+
+    /// <summary>Writes an event without creating it. A transaction has dozens.</summary>
+    internal static void Write(
+        BerWriter writer, int tag, AtomicActionId action, long timeUs, NodeName node, string from, string to,
+        string what)
     {
         int mark = writer.Begin(tag);
-        writer.WriteAction(C0, Action);
-        writer.WriteInteger(C1, TimeUs);
-        writer.WriteNode(C2, Node);
-        writer.WriteText(C3, From);
-        writer.WriteText(C4, To);
-        writer.WriteText(C5, What);
+        writer.WriteAction(C0, action);
+        writer.WriteInteger(C1, timeUs);
+        writer.WriteNode(C2, node);
+        writer.WriteText(C3, from);
+        writer.WriteText(C4, to);
+        writer.WriteText(C5, what);
         writer.End(mark);
     }
 

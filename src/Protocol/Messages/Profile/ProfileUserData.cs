@@ -19,8 +19,7 @@ public static class ProfileUserData
         /// <summary>User data with one value of this profile.</summary>
         public static UserData Of(ProfileData value)
         {
-            BerWriter writer = new();
-            value.Write(writer);
+            using ScratchWriter writer = new(value);
             return new UserData(new External(DataContext, ExternalEncoding.SingleAsn1Type, writer.Written));
         }
     }

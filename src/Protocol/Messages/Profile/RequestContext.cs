@@ -42,8 +42,7 @@ public sealed record RequestContext(AtomicActionId Action, BranchId Branch, stri
     /// <summary>Serializes the context as one BER value.</summary>
     public byte[] ToOctets()
     {
-        BerWriter writer = new();
-        Write(writer);
+        using ScratchWriter writer = new(this);
         return writer.Written.ToArray();
     }
 
@@ -55,7 +54,16 @@ public sealed record RequestContext(AtomicActionId Action, BranchId Branch, stri
     }
 
     /// <summary>Serializes the context for the header: a version, and the bytes in base64url.</summary>
-    public string ToText() => Version + Base64Url.EncodeToString(ToOctets());
+    public string ToText()
+    {
+        using ScratchWriter writer = new(this);
+        int length = Version.Length + Base64Url.GetEncodedLength(writer.Written.Length);
+        return string.Create(length, writer.Written, static (text, octets) =>
+        {
+            Version.CopyTo(text);
+            Base64Url.EncodeToChars(octets, text[Version.Length..]);
+        });
+    }
 
     /// <summary>Parses the result of <see cref="ToText"/>. Returns false for invalid input.</summary>
     public static bool TryParse(string? text, [NotNullWhen(true)] out RequestContext? context)
@@ -67,7 +75,8 @@ public sealed record RequestContext(AtomicActionId Action, BranchId Branch, stri
             return false;
         }
 
-        return TryRead(Base64Url.DecodeFromChars(text.AsSpan(Version.Length)), out context);
+        Span<byte> octets = stackalloc byte[text.Length];
+        return TryRead(octets[..Base64Url.DecodeFromChars(text.AsSpan(Version.Length), octets)], out context);
     }
 
     private protected override void WriteFields(BerWriter writer)

@@ -17,11 +17,10 @@ public static class MessageCheck
     /// <summary>Returns null if the receiver can decode the message, or else a refusal that names the limit.</summary>
     public static Refusal? Of(IBerMessage message, MessageDecoder decode)
     {
-        BerWriter writer = new();
-        message.Write(writer);
+        using ScratchWriter writer = new(message);
         string? limit = decode(writer.Written, out BerStatus status) is null ? status.Limit ?? status.ToString()
-            : writer.Length > Limits.FrameOctetsMax
-                ? $"A message can have at most {Limits.FrameOctetsMax} bytes, not {writer.Length}."
+            : writer.Written.Length > Limits.FrameOctetsMax
+                ? $"A message can have at most {Limits.FrameOctetsMax} bytes, not {writer.Written.Length}."
                 : null;
         return limit is null ? null : new Refusal(RefusalCode.Limit, $"{message.GetType().Name} was not sent. {limit}");
     }

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using Ccr.Protocol.Apdus;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
@@ -149,7 +150,8 @@ internal static class MessageReader
             return ValueList<T>.Empty;
         }
 
-        T[] items = new T[4];
+        InlineArray4<T> few = default;
+        Span<T> items = few;
         int count = 0;
         while (!inner.AtEnd)
         {
@@ -162,18 +164,14 @@ internal static class MessageReader
 
             if (count == items.Length)
             {
-                Array.Resize(ref items, count * 2);
+                T[] more = new T[count * 2];
+                items.CopyTo(more);
+                items = more;
             }
 
             items[count++] = read(ref inner, itemTag);
         }
 
-        if (inner.Failed)
-        {
-            return ValueList<T>.Empty;
-        }
-
-        Array.Resize(ref items, count);
-        return new ValueList<T>(items);
+        return inner.Failed ? ValueList<T>.Empty : ValueList.Create<T>(items[..count]);
     }
 }
