@@ -12,7 +12,7 @@ internal sealed class AskedServers(NodeName node, BranchId branch)
     private long _extensions;
 
     /// <summary>Those that C-BEGIN names.</summary>
-    internal IReadOnlyList<string> WithBegin => [.. _withBegin.Select(p => p.Server)];
+    internal IReadOnlyList<string> WithBegin => _withBegin.ConvertAll(p => p.Server);
 
     /// <summary>C-BEGIN has not been answered.</summary>
     internal bool IsBeginOpen => _withBegin.Count > 0;

@@ -81,7 +81,7 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
 
     private protected Coordinator Coordinator => coordinator;
 
-    private string Label => LabelOf(Server);
+    private string Label => lane.Servers.LabelOf(Server);
 
     /// <summary>The branch as a log record left it: ready, or told to commit.</summary>
     internal static LocalBranch Recovered(

@@ -9,6 +9,10 @@ namespace Ccr.AtomicActions.Contract;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class OutputGate
 {
+    /// <summary>Empty queues are reused up to this number and this capacity, so a burst leaves little behind.</summary>
+    private const int SparesMax = 256;
+
+    private readonly Stack<Queue<Departure>> _spares = [];
     private readonly Dictionary<(int Kind, long Id, long Sub), Queue<Departure>> _waiting = [];
     private readonly List<(int Kind, long Id, long Sub)> _order = [];
     private long _forced;
@@ -28,7 +32,7 @@ public sealed class OutputGate
 
         if (!behind)
         {
-            queue = new Queue<Departure>();
+            queue = _spares.Count > 0 ? _spares.Pop() : new Queue<Departure>();
             _waiting.Add(channel, queue);
             _order.Add(channel);
         }
@@ -63,6 +67,10 @@ public sealed class OutputGate
         if (queue.Count == 0)
         {
             _waiting.Remove(channel);
+            if (_spares.Count < SparesMax && queue.Capacity <= SparesMax)
+            {
+                _spares.Push(queue);
+            }
         }
     }
 

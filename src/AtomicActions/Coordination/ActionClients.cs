@@ -117,9 +117,13 @@ internal sealed class ActionClients(Lane lane, Coordinator coordinator) : IDeadl
     internal void TellDecided()
     {
         // Who owns branches here is told now, whatever it asked for: DoneCommit is its order to commit them.
-        foreach ((SessionId session, _, long reference) in _waiters
-            .Where(w => w.Close?.Answer == CloseAnswer.Decided || coordinator.Branches.AreOwnedBy(w.Session)).ToArray())
+        foreach ((SessionId session, TransClose? close, long reference) in _waiters.ToArray())
         {
+            if (close?.Answer != CloseAnswer.Decided && !coordinator.Branches.AreOwnedBy(session))
+            {
+                continue;
+            }
+
             lane.Reply(
                 coordinator.Action, session, new DoneCommit(reference, coordinator.Action, []), coordinator.DecidedAt);
             Forgo(session, reference);

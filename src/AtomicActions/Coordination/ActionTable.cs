@@ -10,6 +10,8 @@ internal readonly record struct BranchKey(AtomicActionId Action, BranchId? Branc
 /// <summary>The live actions of one lane.</summary>
 internal sealed class ActionTable(Lane lane)
 {
+    private static readonly List<Coordinator> None = [];
+
     private readonly Dictionary<AtomicActionId, List<Coordinator>> _live = [];
     private ulong _lastBranch;
 
@@ -22,7 +24,7 @@ internal sealed class ActionTable(Lane lane)
     {
         if (!_live.TryGetValue(coordinator.Action, out List<Coordinator>? branches))
         {
-            _live.Add(coordinator.Action, branches = []);
+            _live.Add(coordinator.Action, branches = new List<Coordinator>(1));
         }
 
         branches.Add(coordinator);
@@ -42,15 +44,14 @@ internal sealed class ActionTable(Lane lane)
     }
 
     /// <summary>All branches of an action here; several where its superiors share this node (SEM-11).</summary>
-    internal IReadOnlyList<Coordinator> Of(AtomicActionId action) =>
-        _live.TryGetValue(action, out List<Coordinator>? branches) ? branches : [];
+    internal IReadOnlyList<Coordinator> Of(AtomicActionId action) => ListOf(action);
 
     /// <summary>The root of an action, when this node is it.</summary>
     internal Coordinator? Root(AtomicActionId action) => Find(action, null);
 
     internal Coordinator? Find(AtomicActionId action, BranchId? up)
     {
-        foreach (Coordinator coordinator in Of(action))
+        foreach (Coordinator coordinator in ListOf(action))
         {
             if (Equals(coordinator.Up?.Id, up))
             {
@@ -84,7 +85,7 @@ internal sealed class ActionTable(Lane lane)
     /// <summary>A branch at a Server of this node, whichever way the action came here.</summary>
     internal LocalBranch? FindLocal(AtomicActionId action, BranchId branch)
     {
-        foreach (Coordinator coordinator in Of(action))
+        foreach (Coordinator coordinator in ListOf(action))
         {
             if (coordinator.Branches.FindLocal(branch) is { } found)
             {
@@ -98,7 +99,7 @@ internal sealed class ActionTable(Lane lane)
     /// <summary>A branch to a node below, whichever way the action came here.</summary>
     internal RemoteBranch? FindRemote(AtomicActionId action, BranchId branch)
     {
-        foreach (Coordinator coordinator in Of(action))
+        foreach (Coordinator coordinator in ListOf(action))
         {
             if (coordinator.Branches.FindRemote(branch) is { } found)
             {
@@ -108,4 +109,7 @@ internal sealed class ActionTable(Lane lane)
 
         return null;
     }
+
+    /// <summary>A loop over the list itself needs no enumerator on the heap.</summary>
+    private List<Coordinator> ListOf(AtomicActionId action) => _live.GetValueOrDefault(action, None);
 }

@@ -48,19 +48,25 @@ internal sealed class Branches
     internal void Remove(RemoteBranch branch) => _remotes.Remove(branch);
 
     /// <summary>This session has enlisted branches, and works for them.</summary>
-    internal bool AreOwnedBy(SessionId? session) => _locals.Exists(b => b.OwnedBy(session));
+    internal bool AreOwnedBy(SessionId? session) => _locals.Find(session, static (b, by) => b.OwnedBy(by)) is not null;
 
-    internal LocalBranch? FindLocal(BranchId id) => _locals.Find(b => b.Id.Equals(id));
+    internal LocalBranch? FindLocal(BranchId id) => _locals.Find(id, static (b, wanted) => b.Id.Equals(wanted));
 
-    internal RemoteBranch? FindRemote(BranchId id) => _remotes.Find(b => b.Id.Equals(id));
+    internal LocalBranch? FindUnended(string server) =>
+        _locals.Find(server, static (b, name) => b.Server == name && b.State != LocalState.Ended);
+
+    internal RemoteBranch? FindRemote(BranchId id) => _remotes.Find(id, static (b, wanted) => b.Id.Equals(wanted));
+
+    internal RemoteBranch? FindExtensible(NodeName node) =>
+        _remotes.Find(node, static (b, at) => b.Node == at && b.CanExtend);
 
     /// <summary>Servers that promised, for the log.</summary>
-    internal List<ServerBranch> ReadyServers() =>
-        [.. _locals.Where(b => b.State == LocalState.Ready).Select(b => new ServerBranch(b.Server, b.Id, b.Note))];
+    internal ValueList<ServerBranch> ReadyServers() =>
+        [.. _locals.ToArray(b => b.State == LocalState.Ready, b => new ServerBranch(b.Server, b.Id, b.Note))];
 
     /// <summary>Nodes that promised, for the log.</summary>
-    internal List<Subordinate> ReadyNodes() =>
-        [.. _remotes.Where(b => b.IsReady).Select(b => new Subordinate(b.Node, b.Id, b.Address))];
+    internal ValueList<Subordinate> ReadyNodes() =>
+        [.. _remotes.ToArray(b => b.IsReady, b => new Subordinate(b.Node, b.Id, b.Address))];
 
     internal void Prepare()
     {
@@ -85,12 +91,12 @@ internal sealed class Branches
     /// <param name="after">The log's position of the decision: no order leaves before it is durable.</param>
     internal void Commit(long after)
     {
-        foreach (LocalBranch branch in _locals.Where(b => b.State == LocalState.Ready).ToArray())
+        foreach (LocalBranch branch in _locals.ToArray(b => b.State == LocalState.Ready))
         {
             branch.Commit(after);
         }
 
-        foreach (RemoteBranch branch in _remotes.Where(b => b.IsReady || b.State == SuperiorState.SN).ToArray())
+        foreach (RemoteBranch branch in _remotes.ToArray(b => b.IsReady || b.State == SuperiorState.SN))
         {
             branch.Commit(after);
         }
@@ -155,5 +161,5 @@ internal sealed class Branches
         ? $"Server {local.Server}"
         : $"Node {_remotes.Find(b => b.VotePending)?.Node}";
 
-    private LocalBranch[] Working() => [.. _locals.Where(b => b.State == LocalState.Active && !b.IsEnlisted)];
+    private LocalBranch[] Working() => _locals.ToArray(b => b.State == LocalState.Active && !b.IsEnlisted);
 }

@@ -181,8 +181,7 @@ internal sealed class Invitations(Lane lane, Coordinator coordinator, IReadOnlyL
             return;
         }
 
-        LocalBranch? there =
-            Branches.Locals.FirstOrDefault(b => b.Server == placement.Server && b.State != LocalState.Ended);
+        LocalBranch? there = Branches.FindUnended(placement.Server);
         if (there is { State: LocalState.Active, At: { } at })
         {
             placement.Resolve(new ServerPlace(
@@ -224,7 +223,7 @@ internal sealed class Invitations(Lane lane, Coordinator coordinator, IReadOnlyL
             return moved;
         };
         (_placedAt ??= new Dictionary<string, NodeName>(StringComparer.Ordinal))[placement.Server] = node;
-        RemoteBranch? branch = Branches.Remotes.FirstOrDefault(b => b.Node == node && b.CanExtend);
+        RemoteBranch? branch = Branches.FindExtensible(node);
         if (branch is null)
         {
             branch = new RemoteBranch(

@@ -10,7 +10,7 @@ namespace Ccr.AtomicActions;
 /// </summary>
 internal sealed class OpenRequest(Action<IReadOnlyList<ServerPlace>> answer)
 {
-    private readonly List<Placement> _placements = [];
+    private readonly List<Placement> _placements = new(1);
     private bool _started;
     private bool _answered;
 
@@ -50,7 +50,7 @@ internal sealed class OpenRequest(Action<IReadOnlyList<ServerPlace>> answer)
         if (_started && !_answered && _placements.TrueForAll(p => p.Place is not null))
         {
             _answered = true;
-            answer([.. _placements.Select(p => p.Place!)]);
+            answer(_placements.ConvertAll(p => p.Place!));
         }
     }
 }

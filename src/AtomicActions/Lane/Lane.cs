@@ -277,7 +277,11 @@ public sealed class Lane
                 Recovery.RetryNow(asked.Action, null);
                 break;
             case PeerFinished finished:
-                Array.ForEach([.. Actions.All], coordinator => coordinator.Up?.SuperiorFinished(finished.Last));
+                foreach (Coordinator coordinator in Actions.All.ToArray())
+                {
+                    coordinator.Up?.SuperiorFinished(finished.Last);
+                }
+
                 break;
             case DeclaredGone gone:
                 GoneParticipants.Declare(this, gone);

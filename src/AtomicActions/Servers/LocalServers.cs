@@ -16,13 +16,27 @@ internal sealed record LocalServer(
 internal sealed class LocalServers(Lane lane)
 {
     private readonly Dictionary<string, LocalServer> _byName = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, string> _labels = new(StringComparer.Ordinal);
     private readonly HashSet<string> _decidedAlone = new(StringComparer.Ordinal);
 
     internal LocalServer? Find(string server) => _byName.GetValueOrDefault(server);
 
     /// <summary>How a trace calls the Server that speaks on this session; null: none does.</summary>
-    internal string? LabelOf(SessionId session) =>
-        _byName.Values.FirstOrDefault(s => s.Session == session) is { } server ? "server " + server.Server : null;
+    internal string? LabelOf(SessionId session)
+    {
+        foreach (LocalServer server in _byName.Values)
+        {
+            if (server.Session == session)
+            {
+                return LabelOf(server.Server);
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>How a trace calls a Server. The text is kept while the Server is connected.</summary>
+    internal string LabelOf(string server) => _labels.GetValueOrDefault(server) ?? LocalBranch.LabelOf(server);
 
     /// <summary>
     /// A Server may from now on hold outcomes that it decided alone: noted once an epoch, so that after a restart
@@ -36,6 +50,7 @@ internal sealed class LocalServers(Lane lane)
     {
         lane.Owed.Reports(server);
         _byName[server.Server] = server;
+        _labels[server.Server] = LocalBranch.LabelOf(server.Server);
         foreach (Coordinator coordinator in lane.Actions.All.ToArray())
         {
             foreach (LocalBranch branch in coordinator.Branches.Locals.Where(b => b.Server == server.Server).ToArray())
@@ -53,6 +68,7 @@ internal sealed class LocalServers(Lane lane)
         foreach (string name in lost)
         {
             _byName.Remove(name);
+            _labels.Remove(name);
         }
 
         if (lost.Length > 0)

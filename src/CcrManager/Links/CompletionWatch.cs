@@ -27,13 +27,16 @@ internal sealed class CompletionWatch(LaneSet lanes, CompletionRoutes routes, Ti
 
     public async Task AnswerAsync(Session session, AskCompletion ask)
     {
-        Query[] queried = AddQueries(ask.Actions, null, 0);
-        await Task.WhenAll(queried.Select(one => one.Answer.Task))
+        List<Query> queried = AddQueries(ask.Actions, null, 0);
+        await (queried is [var only] ? only.Answer.Task : Task.WhenAll(queried.Select(one => one.Answer.Task)))
             .WaitAsync(TimeSpan.FromMilliseconds(ask.WaitMs), time)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        Completion[] items = [.. queried.Select(one => one.Completion).OfType<Completion>()];
-        session.Send(new Completions(ask.Reference, items));
-        Array.ForEach(items, one => Remove(one.Action));
+        queried.RemoveAll(one => one.Completion is null);
+        session.Send(new Completions(ask.Reference, queried.ConvertAll(one => one.Completion!)));
+        foreach (Query one in queried)
+        {
+            Remove(one.Action);
+        }
     }
 
     /// <summary>
@@ -57,7 +60,7 @@ internal sealed class CompletionWatch(LaneSet lanes, CompletionRoutes routes, Ti
     {
         if (Volatile.Read(ref _count) > 0 && _queries.TryGetValue(action, out Query? query))
         {
-            lanes.Of(action).Post(new LaneJob(core => Examine(query, core.ProgressOf(action), hops: null)));
+            lanes.Of(action).Post(Examining(query, hops: null));
         }
     }
 
@@ -78,16 +81,28 @@ internal sealed class CompletionWatch(LaneSet lanes, CompletionRoutes routes, Ti
         link.Connection.Flush();
     }
 
-    private Query[] AddQueries(IEnumerable<AtomicActionId> actions, Link? from, int hops)
+    private List<Query> AddQueries(IReadOnlyList<AtomicActionId> actions, Link? from, int hops)
     {
-        Query[] queried = [.. actions.Take(QueriesPerMessageMax).Select(action => Add(action, from)).OfType<Query>()];
+        int count = Math.Min(actions.Count, QueriesPerMessageMax);
+        List<Query> queried = new(count);
+        for (int i = 0; i < count; i++)
+        {
+            if (Add(actions[i], from) is { } query)
+            {
+                queried.Add(query);
+            }
+        }
+
         foreach (Query one in queried)
         {
-            lanes.Of(one.Action).Enqueue(new LaneJob(core => Examine(one, core.ProgressOf(one.Action), hops)));
+            lanes.Of(one.Action).Enqueue(Examining(one, hops));
         }
 
         return queried;
     }
+
+    private LaneJob Examining(Query query, int? hops) =>
+        new(core => Examine(query, core.ProgressOf(query.Action), hops));
 
     /// <summary>Adds or renews a query. Returns null if there are too many queries.</summary>
     private Query? Add(AtomicActionId action, Link? from)
