@@ -47,7 +47,7 @@ internal sealed class CacheBypass : IOutputCachePolicy, IPostConfigureOptions<Ou
     /// <summary>Forbids proxies to store a response, and removes the headers that would overrule that.</summary>
     public static void Apply(HttpResponse response)
     {
-        foreach (string name in response.Headers.Keys.Where(ControlsCaches).ToArray())
+        foreach ((string name, _) in response.Headers.Where(header => ControlsCaches(header.Key)).ToArray())
         {
             response.Headers.Remove(name);
         }

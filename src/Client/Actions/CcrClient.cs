@@ -281,12 +281,12 @@ public sealed partial class CcrClient : IAsyncDisposable, ISessionEvents
         _disposing.Dispose();
     }
 
-    internal async Task<SessionMessage> RequestAsync<TRequest>(
+    internal Task<SessionMessage> RequestAsync<TRequest>(
         ManagerSession session, TRequest request, CancellationToken cancellation)
         where TRequest : SessionMessage, IReferenceMessage
     {
         _acknowledge.RideAlong(session);
-        return await session.RequestAsync(request, cancellation).ConfigureAwait(false);
+        return session.RequestAsync(request, cancellation);
     }
 
     /// <summary>An action has ended and its user knows how: its outcome may be forgotten (SEM-1).</summary>

@@ -54,9 +54,14 @@ internal static class RequestProof
     private static UInt128? OfBranch(RequestContext context, string key)
     {
         ReadOnlySpan<char> text = key.AsSpan(Scheme.Length);
-        return Base64Url.IsValid(text, out int octets) && octets == KeyOctets
-            ? Made(Base64Url.DecodeFromChars(text), (context with { Request = null, Proof = null }).ToOctets())
-            : null;
+        if (!Base64Url.IsValid(text, out int count) || count != KeyOctets)
+        {
+            return null;
+        }
+
+        Span<byte> octets = stackalloc byte[KeyOctets];
+        Base64Url.DecodeFromChars(text, octets);
+        return Made(octets, (context with { Request = null, Proof = null }).ToOctets());
     }
 
     private static UInt128 OfRequest(UInt128 branch, RequestNumber number)

@@ -22,9 +22,12 @@ internal sealed class EnlistedBranches(EnlistedReport report)
     public bool HasReady => _ready.Count > 0;
 
     /// <summary>The names of their databases.</summary>
-    public string Databases => _branches is [var first, var second]
-        ? $"{first.Database} {second.Database}"
-        : string.Join(' ', _branches.Select(b => b.Database));
+    public string Databases => _branches switch
+    {
+        [var only] => only.Database,
+        [var first, var second] => $"{first.Database} {second.Database}",
+        _ => string.Join(' ', _branches.Select(b => b.Database)),
+    };
 
     /// <inheritdoc cref="IRegisteredBranch.IsRecovered"/>
     public bool AreRecovered => _branches.TrueForAll(b => b.IsReadOnly || b is IRegisteredBranch { IsRecovered: true });
@@ -296,8 +299,19 @@ internal sealed class EnlistedBranches(EnlistedReport report)
         return Named(branch, branch.Note);
     }
 
-    private IEnumerable<ApplicationBranch> Writers() =>
-        _branches.Where(b => !b.IsReadOnly).Select(b => Named(b, b.Note));
+    private List<ApplicationBranch> Writers()
+    {
+        List<ApplicationBranch> writers = new(_branches.Count);
+        foreach (IApplicationBranch branch in _branches)
+        {
+            if (!branch.IsReadOnly)
+            {
+                writers.Add(Named(branch, branch.Note));
+            }
+        }
+
+        return writers;
+    }
 
     private static ApplicationBranch Named(IApplicationBranch branch, string note) =>
         new(branch.Database, branch.Branch, note);

@@ -26,7 +26,7 @@ internal sealed class EnlistedReport(
     /// <param name="isFirstWord">Nothing was said of the action before: the manager need not be woken.</param>
     public void Enlist(IEnumerable<ApplicationBranch> branches, int timeoutMs, bool isFirstWord)
     {
-        ApplicationBranch[] fresh = [.. branches.Where(b => !_told.Contains(b.Branch))];
+        ApplicationBranch[] fresh = [.. IsEmpty ? branches : branches.Where(b => !_told.Contains(b.Branch))];
         if (fresh.Length == 0)
         {
             return;
@@ -127,7 +127,11 @@ internal sealed class EnlistedReport(
 
     private Enlist Telling(ApplicationBranch[] fresh, int timeoutMs)
     {
-        _told.AddRange(fresh.Select(b => b.Branch));
+        foreach (ApplicationBranch branch in fresh)
+        {
+            _told.Add(branch.Branch);
+        }
+
         return new Enlist(action, of, timeoutMs, fresh);
     }
 

@@ -16,10 +16,10 @@ internal sealed class BranchTable
 
     public bool TryGet(BranchKey key, [NotNullWhen(true)] out BranchSlot? slot) => _slots.TryGetValue(key, out slot);
 
-    public BranchSlot GetOrAdd(BranchKey key, Func<BranchContext> context) =>
+    public BranchSlot GetOrAdd(BranchKey key, IBranchOwner owner, ManagerIdentity manager) =>
         _slots.TryGetValue(key, out BranchSlot? slot)
             ? slot
-            : _slots.GetOrAdd(key, static (_, make) => new BranchSlot(make()), context);
+            : _slots.GetOrAdd(key, new BranchSlot(new BranchContext(owner, key.Action, key.Branch, manager)));
 
     /// <summary>The branch takes requests now; with several of one action, the first one takes them (SEM-11).</summary>
     public void Opened(BranchSlot slot)
@@ -68,9 +68,7 @@ internal sealed class BranchTable
     /// <summary>What was found at the start: prepared branches, and outcomes of one phase.</summary>
     public void AddFound(FoundBranch found, IBranchOwner owner)
     {
-        BranchSlot slot = GetOrAdd(
-            new BranchKey(found.Action, found.Branch),
-            () => new BranchContext(owner, found.Action, found.Branch, found.Promised));
+        BranchSlot slot = GetOrAdd(new BranchKey(found.Action, found.Branch), owner, found.Promised);
         if (slot.Stage != BranchStage.None)
         {
             return;

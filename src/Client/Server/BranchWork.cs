@@ -75,8 +75,7 @@ internal sealed class BranchWork : IBranchOwner
             return;
         }
 
-        BranchSlot slot = _table.GetOrAdd(
-            BranchKey.Of(order), () => new BranchContext(this, order.Action, order.Branch, session.Identity));
+        BranchSlot slot = _table.GetOrAdd(BranchKey.Of(order), this, session.Identity);
         Add(session, slot, () => CarryOutAsync(session, slot, order));
         if (order is RollbackBranch)
         {

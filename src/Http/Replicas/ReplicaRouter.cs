@@ -66,7 +66,7 @@ internal sealed class ReplicaRouter(CcrService service, IServiceNetwork network)
     /// </summary>
     private RequestContext? NoteArrival(HttpRequest request)
     {
-        _ = RequestContext.TryParse(request.Headers[RequestContext.Header], out RequestContext? context);
+        RequestContext? context = ActionHeader.ContextOf(request);
         context ??= ResponseMarker.GrpcContextOf(request) ?? ResponseQuery.ContextOf(request);
         if (context?.Server != service.Name)
         {

@@ -41,7 +41,7 @@ internal sealed class BranchRequests(AnswerSpace space)
                 if (isKnown)
                 {
                     _answered[number.Caller] = answered;
-                    Forget(key => key.Caller == number.Caller && key.Number <= answered);
+                    Forget(number.Caller, answered);
                 }
             }
 
@@ -113,24 +113,28 @@ internal sealed class BranchRequests(AnswerSpace space)
         lock (_lock)
         {
             _isOver = true;
-            Forget(_ => true);
+            Forget(caller: null, long.MaxValue);
         }
     }
 
-    /// <summary>Under the lock.</summary>
-    private void Forget(Predicate<Key> which)
+    /// <summary>Forgets the requests up to a number, of one caller or of all. Call it under the lock.</summary>
+    private void Forget(long? caller, long last)
     {
-        foreach (Key key in _sent.Keys.Where(which.Invoke))
+        foreach ((Key key, _) in _sent)
         {
-            _sent.Remove(key);
+            _ = IsMeant(key) && _sent.Remove(key);
         }
 
-        foreach ((Key key, Run run) in _runs.Where(pair => which(pair.Key)).ToArray())
+        foreach ((Key key, Run run) in _runs)
         {
-            _runs.Remove(key);
-            run.IsForgotten = true;
-            space.GiveBack(run.Answer?.Octets ?? 0);
+            if (IsMeant(key) && _runs.Remove(key))
+            {
+                run.IsForgotten = true;
+                space.GiveBack(run.Answer?.Octets ?? 0);
+            }
         }
+
+        bool IsMeant(Key key) => (caller is null || key.Caller == caller) && key.Number <= last;
     }
 
     /// <summary>One request, however often it arrives.</summary>

@@ -41,7 +41,7 @@ public sealed class CcrActionMiddleware(RequestDelegate next, CcrService service
             return;
         }
 
-        Refusal? why = header.Count == 1 && RequestContext.TryParse(header[0], out RequestContext? context)
+        Refusal? why = header.Count == 1 && ActionHeader.ContextOf(http.Request) is { } context
             ? await WorkAsync(http, context).ConfigureAwait(false)
             : CcrService.Unreadable($"The header {RequestContext.Header}");
         if (why is not null)

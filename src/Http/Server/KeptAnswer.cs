@@ -31,14 +31,13 @@ internal sealed record KeptAnswer(
     public string GivenTo { get; init; } = "";
 
     /// <inheritdoc/>
-    public int Octets => 256 + Body.Length + (2 * GivenTo.Length)
-        + Headers.Concat(Trailers).Sum(h => 2 * (h.Key.Length + $"{h.Value}".Length));
+    public int Octets => 256 + Body.Length + (2 * GivenTo.Length) + Headers.Sum(OctetsOf) + Trailers.Sum(OctetsOf);
 
     /// <summary>The answer that was just given.</summary>
     public static KeptAnswer Of(HttpResponse response, byte[] body) => new(
         response.StatusCode,
         [.. response.Headers.Where(h => !OfConnection.Contains(h.Key, StringComparer.OrdinalIgnoreCase))],
-        [.. response.HttpContext.Features.Get<IHttpResponseTrailersFeature>()?.Trailers ?? new HeaderDictionary()],
+        response.HttpContext.Features.Get<IHttpResponseTrailersFeature>()?.Trailers?.ToArray() ?? [],
         body);
 
     /// <summary>Gives it once more.</summary>
@@ -60,4 +59,7 @@ internal sealed record KeptAnswer(
             response.AppendTrailer(name, value);
         }
     }
+
+    private static int OctetsOf(KeyValuePair<string, StringValues> header) =>
+        2 * (header.Key.Length + header.Value.ToString().Length);
 }

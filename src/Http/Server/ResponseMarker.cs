@@ -37,7 +37,7 @@ internal sealed class ResponseMarker(HttpContext http, RequestContext context, C
     /// </summary>
     public static RequestDelegate Around(RequestDelegate next, CcrService service) => http =>
     {
-        if (RequestContext.TryParse(http.Request.Headers[RequestContext.Header], out RequestContext? context))
+        if (ActionHeader.ContextOf(http.Request) is { } context)
         {
             Of(http, context, service);
             return RunAsync(http, next);

@@ -20,9 +20,10 @@ internal abstract class NpgsqlSession : CommitSender
     private static readonly ConditionalWeakTable<object, NpgsqlSession?> Known = [];
 
     /// <summary>
-    /// The last messages. Npgsql has copied them, so the next messages of the same length can reuse their buffer.
+    /// The last two messages. Npgsql has copied them, so messages of the same length can reuse a buffer. A prepared
+    /// branch sends two kinds in turn, so the earlier buffer is the one that fits.
     /// </summary>
-    private SimpleQueries _last;
+    private SimpleQueries _last, _earlier;
 
     /// <summary>True if a transaction is open. The server reports that with each response.</summary>
     public abstract bool IsInTransaction { get; }
@@ -44,8 +45,11 @@ internal abstract class NpgsqlSession : CommitSender
 
     public override ValueTask SendAsync(
         DbConnection connection, ReadOnlySpan<CommitStatement> statements, bool oneByOne, DriverUse use,
-        CancellationToken cancel) =>
-        CommitAsync(connection, _last = SimpleQueries.Of(statements, oneByOne, _last.Messages), use.Blocks, cancel);
+        CancellationToken cancel)
+    {
+        (_last, _earlier) = (SimpleQueries.Of(statements, oneByOne, _earlier.Messages), _last);
+        return CommitAsync(connection, _last, use.Blocks, cancel);
+    }
 
     protected abstract ValueTask CommitAsync(
         DbConnection connection, SimpleQueries queries, bool blocks, CancellationToken cancel);
