@@ -22,6 +22,9 @@ internal static class Child
 {
     internal const string Verb = "child";
 
+    /// <summary>A line of input that asks for the bytes that the process has allocated.</summary>
+    internal const string Allocated = "allocated";
+
     internal static Task<int> RunAsync(string[] args)
     {
         // As ccr-manager does. The plain echo is what anybody would write, with the runtime's own settings; and loads
@@ -127,9 +130,12 @@ internal static class Child
     internal static async Task SayReadyAndWaitAsync()
     {
         await Console.Out.WriteLineAsync("ready").ConfigureAwait(false);
-        while (await Console.In.ReadLineAsync().ConfigureAwait(false) is not null)
+        while (await Console.In.ReadLineAsync().ConfigureAwait(false) is { } line)
         {
-            // Only the end of the input counts.
+            if (line == Allocated)
+            {
+                await Console.Out.WriteLineAsync($"{GC.GetTotalAllocatedBytes(precise: true)}").ConfigureAwait(false);
+            }
         }
     }
 

@@ -43,6 +43,7 @@ internal sealed class NodeCommitBenchmark : IBenchmark
                 }
 
                 report.Add(figure.WithoutTarget());
+                report.Add(await AllocatedAsync(pair, connected[..clients]));
             }
         }
         finally
@@ -52,5 +53,16 @@ internal sealed class NodeCommitBenchmark : IBenchmark
                 await client.DisposeAsync();
             }
         }
+    }
+
+    /// <summary>The bytes of one transaction, in the Clients, the managers and the Servers.</summary>
+    private static async Task<Figure> AllocatedAsync(NodePair pair, CcrClient[] clients)
+    {
+        long before = await pair.AllocatedAsync() + GC.GetTotalAllocatedBytes(precise: true);
+        int count = (await ActionLoad.MeasureAsync(clients, TurnSeconds)).Count;
+        long bytes = GC.GetTotalAllocatedBytes(precise: true) + await pair.AllocatedAsync() - before;
+        return new Figure(
+            $"two nodes, {DbFigures.Clients(clients.Length)}, allocated", Math.Round((double)bytes / count), "bytes",
+            null, null, null, true);
     }
 }

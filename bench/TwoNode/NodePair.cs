@@ -66,6 +66,11 @@ internal sealed class NodePair : IDisposable
         return await load.MeasuredAsync();
     }
 
+    /// <summary>What the managers and the Servers have allocated since their start.</summary>
+    internal async Task<long> AllocatedAsync() =>
+        (await Task.WhenAll(_processes.Select(process => process.AskAsync(Child.Allocated))))
+        .Sum(line => long.Parse(line, CultureInfo.InvariantCulture));
+
     /// <inheritdoc/>
     public void Dispose()
     {
