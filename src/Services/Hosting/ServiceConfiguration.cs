@@ -93,7 +93,8 @@ internal static class ServiceConfiguration
         select $"{setting.Path} is ignored: "
             + (isCommon ? $"write {setting.Key} at the top level." : $"{Manager}:{setting.Key} overrides it.");
 
-    private static void AddFile(ConfigurationBuilder sources, string path)
+    /// <summary>Adds a JSON file, in any encoding that editors save.</summary>
+    public static void AddFile(IConfigurationBuilder sources, string path)
     {
         string named = $"The configuration file '{path}'";
         byte[] bytes = !File.Exists(path) ? throw new ArgumentException($"{named} does not exist.")

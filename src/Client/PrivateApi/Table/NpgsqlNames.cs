@@ -218,6 +218,16 @@ internal static class NpgsqlNames
         BatchFilter = Quiet.Method(Tracing, "ConfigureBatchFilter", "Func`2").Since(9),
         TraceOpening = Quiet.Method(Tracing, "EnablePhysicalOpenTracing", "Boolean").Since(10);
 
+    /// <summary>Not among the rows, because the sidecar ships its own Npgsql, and applications do not need this.</summary>
+    public static readonly LibraryUse Sidecar = new(
+        isGuarantee: true, "Lends a session's stream.", "The sidecar does not start.", Connector, Status, InTransaction);
+
+    public static readonly NamedMember
+        Stream = Sidecar.Field(Session, "_stream", "Stream"),
+        Break = Sidecar.Method(Session, "Break", "Exception, Boolean"),
+        SendCancel = Sidecar.Method(Session, "PerformPostgresCancellation", ""),
+        HasSentCancel = Sidecar.Property(Session, "PostgresCancellationPerformed", "Boolean");
+
     public static readonly LibraryUse Types = Rows.Convenience(
         "Loads the types that a migration has created.", "New types are unknown until the program restarts.");
 

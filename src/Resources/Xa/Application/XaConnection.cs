@@ -104,6 +104,8 @@ public class XaConnection : DbConnection, IStatementOwner
 
     string IStatementOwner.Name => _name;
 
+    internal XaBranch Branch => _branch;
+
     internal XaStatements Statements { get; }
 
     internal DbTransaction? LocalTransaction => _branch.Local?.Transaction;

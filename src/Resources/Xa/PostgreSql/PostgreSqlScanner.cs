@@ -21,10 +21,22 @@ internal ref struct PostgreSqlScanner
         Advance();
     }
 
+    public readonly ReadOnlySpan<char> Token => _token;
+
+    /// <summary>The text from the current token on.</summary>
+    public ReadOnlySpan<char> Rest { get; private set; }
+
+    /// <summary>True after the last token of a statement.</summary>
+    public readonly bool IsAtEnd => _token is "" or ";";
+
     /// <summary>True if the text has a statement that commits, rolls back or prepares the transaction.</summary>
     /// <param name="sql">Any number of statements.</param>
     /// <param name="hasStandardStrings">The session's standard_conforming_strings.</param>
-    public static bool EndsTransaction(ReadOnlySpan<char> sql, bool hasStandardStrings)
+    public static bool EndsTransaction(ReadOnlySpan<char> sql, bool hasStandardStrings) =>
+        Any(sql, hasStandardStrings, static statement => statement.TakeEnding());
+
+    /// <summary>True if a statement passes the test, which gets a scanner at the statement's first token.</summary>
+    public static bool Any(ReadOnlySpan<char> sql, bool hasStandardStrings, Func<PostgreSqlScanner, bool> test)
     {
         PostgreSqlScanner scanner = new(sql, hasStandardStrings);
 
@@ -35,7 +47,7 @@ internal ref struct PostgreSqlScanner
             {
                 bodies--;
             }
-            else if (bodies == 0 && scanner.TakeEnding())
+            else if (bodies == 0 && !scanner.IsAtEnd && test(scanner))
             {
                 return true;
             }
@@ -119,7 +131,7 @@ internal ref struct PostgreSqlScanner
     }
 
     /// <summary>COMMIT PREPARED and ROLLBACK PREPARED are about another transaction.</summary>
-    private bool TakeEnding()
+    public bool TakeEnding()
     {
         if (Take("PREPARE"))
         {
@@ -156,7 +168,8 @@ internal ref struct PostgreSqlScanner
         return false;
     }
 
-    private bool Take(string token)
+    /// <summary>Skips the current token if it is this one, in any case.</summary>
+    public bool Take(string token)
     {
         bool isThere = Ascii.EqualsIgnoreCase(_token, token);
         if (isThere)
@@ -177,6 +190,7 @@ internal ref struct PostgreSqlScanner
 
         bool isEscapeString = text is ['E' or 'e', '\'', ..];
         text = isEscapeString ? text[1..] : text;
+        Rest = text;
         _token = text.IsEmpty ? text : text[..Math.Max(1, NameLength(text, allowsDollar: true))];
         _rest = text[_token.Length..];
         if (_token is "'")

@@ -82,6 +82,10 @@ internal static class DriverTraits
         }
     }
 
+    /// <summary>True if the server has confirmed an open transaction. Only Npgsql says so.</summary>
+    internal static bool HasBegun(DbConnection connection) =>
+        StatusOf(NpgsqlNames.Connector.ValueOf(connection)) == NpgsqlNames.InTransaction.Name;
+
     /// <summary>True if a statement has failed in the open transaction. Only Npgsql says so.</summary>
     internal static bool HasFailed(DbConnection connection) =>
         IsFailedSession(NpgsqlNames.Connector.ValueOf(connection));

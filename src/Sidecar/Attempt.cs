@@ -1,0 +1,134 @@
+using System.Collections.Concurrent;
+using System.Runtime.ExceptionServices;
+using System.Security.Cryptography;
+
+namespace Ccr.Sidecar;
+
+/// <summary>
+/// One run of the program's work: an attempt of a caller, or one request to a service. Connections and calls that show
+/// its token work in the transaction in which it was created.
+/// </summary>
+internal sealed class Attempt : IDisposable
+{
+    public const string NotOpen =
+        "No open transaction has this token. Connect in each transaction, and do not keep the connection.";
+
+    private readonly ExecutionContext _transaction = ExecutionContext.Capture()!;
+    private readonly CancellationTokenSource _closing = new();
+    private readonly TaskCompletionSource _unused = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly ConcurrentDictionary<string, SemaphoreSlim> _turns = new(concurrencyLevel: 1, capacity: 3);
+    private readonly Lock _lock = new();
+    private HashSet<string>? _requests;
+    private Exception? _failure, _unfinished;
+    private int _users;
+    private bool _isClosed;
+
+    public string Token { get; } = "ccr_" + RandomNumberGenerator.GetHexString(32, lowercase: true);
+
+    public bool IsUsed { get; private set; }
+
+    /// <summary>Cancelled when the work has ended.</summary>
+    public CancellationToken Closing => _closing.Token;
+
+    /// <summary>The last error that the program got. If the program gives up, this error decides the retry.</summary>
+    public Exception? LastError { get; set; }
+
+    /// <summary>The reason to report if the program gives up.</summary>
+    public Exception? Cause => _failure ?? LastError;
+
+    /// <summary>The transaction must roll back, whatever the program answers.</summary>
+    public Exception Fail(Exception why) => Interlocked.CompareExchange(ref _failure, why, null) ?? why;
+
+    /// <inheritdoc cref="Fail(Exception)"/>
+    public Exception Fail(string why) => Fail(new InvalidOperationException(why, LastError));
+
+    /// <summary>The work must not commit. A service may still undo it alone.</summary>
+    public void LeaveUnfinished(Exception why) => Interlocked.CompareExchange(ref _unfinished, why, null);
+
+    public void ThrowIfFailed() => Throw(_failure);
+
+    public void ThrowUnlessComplete() => Throw(_failure ?? _unfinished);
+
+    /// <summary>Runs code in the transaction, as if the work had started it.</summary>
+    /// <exception cref="InvalidOperationException">The work has ended.</exception>
+    public async Task UseAsync(Func<Task> use)
+    {
+        lock (_lock)
+        {
+            _users += _isClosed ? throw new InvalidOperationException(NotOpen) : 1;
+            IsUsed = true;
+        }
+
+        try
+        {
+            ThrowUnlessComplete();
+            ExecutionContext.Restore(_transaction); // it lasts until this method returns
+            await use();
+        }
+        finally
+        {
+            lock (_lock)
+            {
+                if (--_users == 0 && _isClosed)
+                {
+                    _unused.SetResult();
+                }
+            }
+        }
+    }
+
+    /// <summary>The same for a connection to a database, of which only one works at a time.</summary>
+    public Task UseAsync(string database, Func<Task> use) => UseAsync(async () =>
+    {
+        SemaphoreSlim turn = _turns.GetOrAdd(database, static _ => new(1, 1));
+        if (!await turn.WaitAsync(SidecarLimits.Turn, Closing))
+        {
+            throw Fail($"Another connection to {database} is still open in this transaction. Use one at a time.");
+        }
+
+        try
+        {
+            ThrowUnlessComplete();
+            await use();
+        }
+        finally
+        {
+            turn.Release();
+        }
+    });
+
+    /// <summary>Records a call. Returns false if an identical one was sent before.</summary>
+    public bool TryAddRequest(string fingerprint)
+    {
+        lock (_lock)
+        {
+            return (_requests ??= []).Add(fingerprint);
+        }
+    }
+
+    /// <summary>Stops the connections and calls, and waits for them.</summary>
+    public Task CloseAsync()
+    {
+        lock (_lock)
+        {
+            _isClosed = true;
+            if (_users == 0)
+            {
+                return Task.CompletedTask;
+            }
+        }
+
+        _closing.Cancel();
+        return _unused.Task;
+    }
+
+    public void Dispose() => _closing.Dispose();
+
+    private static void Throw(Exception? error)
+    {
+        if (error is not null)
+        {
+            ExceptionDispatchInfo.Throw(error);
+        }
+    }
+}

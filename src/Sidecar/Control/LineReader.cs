@@ -1,0 +1,43 @@
+using System.Text;
+
+namespace Ccr.Sidecar;
+
+/// <summary>Reads lines of a limited length.</summary>
+internal sealed class LineReader(Stream stream)
+{
+    private readonly Wire _wire = new(stream);
+
+    /// <summary>Returns the next line that is not blank, or null at the end. A line counts only with its newline.</summary>
+    /// <exception cref="FormatException">The line is too long.</exception>
+    public async Task<string?> ReadAsync()
+    {
+        while (true)
+        {
+            int end = _wire.Input.IndexOf((byte)'\n');
+            if ((end < 0 ? _wire.Input.Length : end) > SidecarLimits.LineBytes)
+            {
+                throw new FormatException($"A line may have {SidecarLimits.LineBytes} bytes.");
+            }
+
+            if (end >= 0)
+            {
+                string line = Encoding.UTF8.GetString(_wire.Input[..end]).TrimStart('\uFEFF').Trim();
+                _wire.Consume(end + 1);
+                if (line != "")
+                {
+                    return line;
+                }
+            }
+            else if (_wire.HasEnded)
+            {
+                return null;
+            }
+            else
+            {
+                _wire.BeginRead(needsMore: true);
+                await _wire.Reading!.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                _wire.Collect();
+            }
+        }
+    }
+}

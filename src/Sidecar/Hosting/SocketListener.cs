@@ -1,0 +1,154 @@
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.Extensions.Logging;
+
+namespace Ccr.Sidecar;
+
+/// <summary>Serves the connections of a <see cref="SocketListener"/>.</summary>
+internal interface IConnectionHandler
+{
+    /// <summary>The only message to a connection beyond the limit.</summary>
+    ReadOnlyMemory<byte> Overloaded { get; }
+
+    Task ServeAsync(Stream stream, CancellationToken stop);
+}
+
+/// <summary>A listening socket with a limited number of connections.</summary>
+internal sealed class SocketListener(IConnectionHandler handler, ILogger logger) : IDisposable
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+
+    private readonly CancellationTokenSource _stop = new();
+    private readonly TaskCompletionSource _unused = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private Socket? _listener;
+    private string _address = "";
+
+    /// <summary>The connections, and one for the loop that accepts them.</summary>
+    private int _users;
+
+    public void ListenOnLoopback(int port, string setting)
+    {
+        _listener = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        Bind(new IPEndPoint(IPAddress.Loopback, port), setting);
+        Start();
+    }
+
+    /// <summary>Only the owner and the group may connect. Nobody can before the file has that mode.</summary>
+    public void ListenAt(string path, string setting)
+    {
+        _listener = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        Bind(new UnixDomainSocketEndPoint(path), setting);
+        if (!OperatingSystem.IsWindows())
+        {
+            File.SetUnixFileMode(
+                path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.GroupWrite);
+        }
+
+        Start();
+    }
+
+    /// <summary>Takes no new connection, and lets the others end. It stops those that remain at the limit.</summary>
+    public async Task DrainAsync(CancellationToken limit)
+    {
+        _listener?.Dispose();
+        using (limit.Register(_stop.Cancel))
+        {
+            await (Volatile.Read(ref _users) == 0 ? Task.CompletedTask : _unused.Task);
+        }
+    }
+
+    public void Dispose()
+    {
+        _listener?.Dispose();
+        _stop.Cancel();
+        _stop.Dispose();
+    }
+
+    private void Bind(EndPoint address, string setting)
+    {
+        _address = $"{address}";
+        try
+        {
+            _listener!.Bind(address);
+        }
+        catch (SocketException e)
+        {
+            throw new IOException($"The sidecar cannot listen at {address} ({e.Message}). Change {setting}.", e);
+        }
+    }
+
+    private void Start()
+    {
+        _listener!.Listen();
+        _users = 1;
+        _ = AcceptAsync(_listener, _stop.Token);
+    }
+
+    private async Task AcceptAsync(Socket listener, CancellationToken stop)
+    {
+        while (true)
+        {
+            try
+            {
+                Socket socket = await listener.AcceptAsync(CancellationToken.None);
+                bool isTooMany = Interlocked.Increment(ref _users) > SidecarLimits.Connections + 1;
+                _ = Task.Run(() => ServeAsync(socket, isTooMany, stop), CancellationToken.None);
+            }
+            catch (Exception e) when (e is ObjectDisposedException
+                or SocketException { SocketErrorCode: SocketError.OperationAborted })
+            {
+                Release();
+                return;
+            }
+            catch (SocketException e)
+            {
+                SidecarLog.SidecarConnectionFailed(logger, e, _address);
+                await Task.Delay(Pause, CancellationToken.None); // the process may be out of file descriptors
+            }
+        }
+    }
+
+    private async Task ServeAsync(Socket socket, bool isTooMany, CancellationToken stop)
+    {
+        try
+        {
+            using Socket closed = socket;
+            await using NetworkStream stream = new(socket);
+            if (socket.ProtocolType == ProtocolType.Tcp)
+            {
+                socket.NoDelay = true;
+            }
+
+            await (isTooMany ? RefuseAsync(stream) : handler.ServeAsync(stream, stop));
+            socket.Shutdown(SocketShutdown.Both); // closing with a read under way would reset the connection
+        }
+        catch (Exception e) when (e is IOException or SocketException or OperationCanceledException)
+        {
+            // The program has gone, or has been too slow.
+        }
+        catch (Exception e)
+        {
+            SidecarLog.SidecarConnectionFailed(logger, e, _address);
+        }
+        finally
+        {
+            Release();
+        }
+    }
+
+    /// <summary>Waits a moment for the first message, so that the program's write does not fail before its read.</summary>
+    private async Task RefuseAsync(NetworkStream stream)
+    {
+        await stream.WriteAsync(handler.Overloaded);
+        using CancellationTokenSource limit = new(Pause);
+        _ = await stream.ReadAsync(new byte[SidecarLimits.LineBytes], limit.Token);
+    }
+
+    private void Release()
+    {
+        if (Interlocked.Decrement(ref _users) == 0)
+        {
+            _unused.TrySetResult();
+        }
+    }
+}

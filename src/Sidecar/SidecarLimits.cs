@@ -1,0 +1,37 @@
+namespace Ccr.Sidecar;
+
+/// <summary>The limits that docs/reference/sidecar.md states.</summary>
+internal static class SidecarLimits
+{
+    /// <summary>The connections of each port, and of the control socket.</summary>
+    public const int Connections = 1_000;
+
+    public const int LineBytes = 4_096;
+
+    /// <summary>A driver's message with SQL, which is scanned whole. Parameters and rows have no limit.</summary>
+    public const int SqlBytes = 64 << 20;
+
+    /// <summary>A startup message, and the names in any other message. PostgreSQL has the same limit.</summary>
+    public const int ShortMessageBytes = 10_000;
+
+    /// <summary>The named statements and portals of a driver's connection.</summary>
+    public const int Names = 10_000;
+
+    /// <summary>An HTTP body in a transaction.</summary>
+    public const int BodyBytes = 32 << 20;
+
+    /// <summary>The wait for the first line or message of a connection.</summary>
+    public static readonly TimeSpan Handshake = TimeSpan.FromSeconds(10);
+
+    /// <summary>The wait of a second connection to one database.</summary>
+    public static readonly TimeSpan Turn = TimeSpan.FromSeconds(5);
+
+    /// <summary>The wait for a statement that still runs when the work ends.</summary>
+    public static readonly TimeSpan LastStatement = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>How long a connection stays open after its transaction.</summary>
+    public static readonly TimeSpan KeptConnection = TimeSpan.FromSeconds(60);
+
+    /// <summary>The wait for open transactions at a stop.</summary>
+    public static readonly TimeSpan Stop = TimeSpan.FromSeconds(20);
+}

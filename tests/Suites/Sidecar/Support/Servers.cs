@@ -1,0 +1,48 @@
+using Ccr.Databases.Testing;
+
+namespace Ccr.Sidecar.Tests;
+
+/// <summary>Two servers and a sidecar, shared by the tests of a class. Each database has the table "ledger".</summary>
+public sealed class Servers : IAsyncLifetime
+{
+    private static readonly string[] Databases = ["orders", "stock", "accounts"];
+
+    private Task<SidecarProcess>? _shop;
+
+    /// <summary>The server of "orders".</summary>
+    public PostgreSqlCluster First { get; private set; } = null!;
+
+    /// <summary>The server of "stock" and "accounts".</summary>
+    public PostgreSqlCluster Second { get; private set; } = null!;
+
+    public PostgreSqlCluster ServerOf(string database) => database == "orders" ? First : Second;
+
+    /// <summary>The setting that gives a sidecar this database.</summary>
+    public string Setting(string database, string more = "") =>
+        $"Ccr:Databases:{database}:Connection={ServerOf(database).TcpConnectionString(database, more)}";
+
+    /// <summary>The sidecar with "orders" and "stock". It starts at the first call.</summary>
+    public Task<SidecarProcess> ShopAsync() =>
+        _shop ??= SidecarProcess.StartAsync("shop", Setting("orders"), Setting("stock"));
+
+    public async Task InitializeAsync()
+    {
+        (First, Second) = (await PostgreSqlCluster.StartNewAsync(), await PostgreSqlCluster.StartNewAsync());
+        foreach (string database in Databases)
+        {
+            await ServerOf(database).ExecuteAsync($"CREATE DATABASE {database}");
+            await ServerOf(database).ExecuteAsync("CREATE TABLE ledger (id text PRIMARY KEY)", database);
+        }
+    }
+
+    public async Task DisposeAsync()
+    {
+        if (_shop is { IsCompletedSuccessfully: true })
+        {
+            await (await _shop).DisposeAsync();
+        }
+
+        await First.DisposeAsync();
+        await Second.DisposeAsync();
+    }
+}
