@@ -17,16 +17,19 @@ internal sealed class PrometheusExporter : IDisposable
     private readonly Lock _observing = new();
     private MetricFactory? _observed;
 
-    public PrometheusExporter()
+    /// <param name="hasClient">True to export the instruments of an application's transactions too.</param>
+    public PrometheusExporter(bool hasClient = false)
     {
         _listener.InstrumentPublished = (instrument, listener) =>
         {
-            if (instrument.Meter == CcrManager.ManagerMeter.Meter)
+            if (instrument.Meter == CcrManager.ManagerMeter.Meter
+                || (hasClient && instrument.Meter.Name == Client.CcrTelemetry.Name))
             {
                 listener.EnableMeasurementEvents(instrument, new Family(NameOf(instrument)));
             }
         };
         _listener.SetMeasurementEventCallback<double>(Record);
+        _listener.SetMeasurementEventCallback<long>(Add);
         _listener.Start();
     }
 
@@ -54,10 +57,42 @@ internal sealed class PrometheusExporter : IDisposable
     private static string[] LabelsOf(ReadOnlySpan<KeyValuePair<string, object?>> tags) =>
         [.. tags.ToArray().Select(tag => tag.Key.Replace('.', '_'))];
 
-    private void Record(
-        Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> tags, object? state)
+    /// <summary>A family has fixed labels. To Prometheus, an empty label is the same as none.</summary>
+    private static KeyValuePair<string, object?>[] WithAllTags(ReadOnlySpan<KeyValuePair<string, object?>> tags)
+    {
+        KeyValuePair<string, object?>[] all = [new("ccr.outcome", ""), new("ccr.decider", ""), new("error.type", "")];
+        foreach (KeyValuePair<string, object?> tag in tags)
+        {
+            for (int i = 0; i < all.Length; i++)
+            {
+                all[i] = all[i].Key == tag.Key ? tag : all[i];
+            }
+        }
+
+        return all;
+    }
+
+    private void Add(
+        Instrument instrument, long change, ReadOnlySpan<KeyValuePair<string, object?>> tags, object? state)
     {
         Family family = (Family)state!;
+        string help = instrument.Description ?? "";
+        if (instrument is Counter<long>)
+        {
+            Metrics.WithCustomRegistry(_histograms).CreateCounter(family.Name, help).Inc(change);
+        }
+        else
+        {
+            (family.Gauge ??= Metrics.WithCustomRegistry(_histograms).CreateGauge(family.Name, help)).Inc(change);
+        }
+    }
+
+    private void Record(
+        Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> measured, object? state)
+    {
+        Family family = (Family)state!;
+        ReadOnlySpan<KeyValuePair<string, object?>> tags =
+            instrument.Meter == CcrManager.ManagerMeter.Meter ? measured : WithAllTags(measured);
         Span<string> buffer = tags.Length <= LabelsMax ? ["", "", "", ""] : new string[tags.Length].AsSpan();
         for (int i = 0; i < tags.Length; i++)
         {
@@ -86,5 +121,7 @@ internal sealed class PrometheusExporter : IDisposable
     private sealed record Family(string Name)
     {
         public Histogram? Histogram { get; set; }
+
+        public Gauge? Gauge { get; set; }
     }
 }

@@ -60,7 +60,8 @@ internal static class BeginLine
             "REPEATABLEREAD" => IsolationLevel.RepeatableRead,
             "SERIALIZABLE" => IsolationLevel.Serializable,
             _ => throw new FormatException(
-                "isolation must be 'read committed', 'repeatable read' or 'serializable'. The sidecar has no snapshots."),
+                "isolation must be 'read committed', 'repeatable read' or 'serializable'. "
+                + "The sidecar has no snapshots."),
         };
 }
 

@@ -7,7 +7,7 @@ internal sealed class LineReader(Stream stream)
 {
     private readonly Wire _wire = new(stream);
 
-    /// <summary>Returns the next line that is not blank, or null at the end. A line counts only with its newline.</summary>
+    /// <summary>Returns the next line that is not blank, or null at the end. A line needs its newline.</summary>
     /// <exception cref="FormatException">The line is too long.</exception>
     public async Task<string?> ReadAsync()
     {

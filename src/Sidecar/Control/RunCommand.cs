@@ -3,13 +3,14 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
 using System.Net.Sockets;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Ccr.Protocol;
 
 namespace Ccr.Sidecar;
 
-/// <summary>"ccr-sidecar run" runs a command in a transaction. Its exit codes mean the same as those of ccrctl.</summary>
+/// <summary>"ccr-sidecar run" runs a command in a transaction. Its exit codes are those of ccrctl.</summary>
 internal static class RunCommand
 {
     public const string Usage =
@@ -40,7 +41,8 @@ internal static class RunCommand
         ParseResult parsed = new Command("run") { socket, isolation, timeoutMs, retries }.Parse(own);
         if (command is [] or ["", ..] || parsed.Errors.Count > 0)
         {
-            return End(WrongUsage, $"{(command is [] or ["", ..] ? "Give a command after --." : parsed.Errors[0].Message)} Usage: {Usage}");
+            string problem = command is [] or ["", ..] ? "Give a command after --." : parsed.Errors[0].Message;
+            return End(WrongUsage, $"{problem} Usage: {Usage}");
         }
 
         string begin = new JsonObject
@@ -107,7 +109,8 @@ internal static class RunCommand
         }
         catch (Win32Exception e)
         {
-            return End(WrongUsage, $"'{command[0]}' cannot be started: {new Win32Exception(e.NativeErrorCode).Message}");
+            string cause = new Win32Exception(e.NativeErrorCode).Message;
+            return End(WrongUsage, $"'{command[0]}' cannot be started: {cause}");
         }
         catch (Exception e) when (e is IOException or JsonException)
         {
@@ -121,7 +124,7 @@ internal static class RunCommand
 
     /// <summary>The sidecar's last line may still be readable after a write has failed.</summary>
     private static async Task SendAsync(NetworkStream stream, string line) =>
-        await stream.WriteAsync(System.Text.Encoding.UTF8.GetBytes(line + "\n")).AsTask()
+        await stream.WriteAsync(Encoding.UTF8.GetBytes(line + "\n")).AsTask()
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     private static async Task<int> RunAsync(string[] command, ControlReply open)

@@ -9,7 +9,7 @@ namespace Ccr.Sidecar;
 /// <summary>The probes and the metrics, as docs/KUBERNETES.md maps them in an application.</summary>
 internal sealed class HealthEndpoints(IServiceProvider services, Func<bool> isRunning) : IDisposable
 {
-    private readonly PrometheusExporter _metrics = new();
+    private readonly PrometheusExporter _metrics = new(hasClient: true);
 
     public async Task RespondAsync(HttpContext http)
     {
@@ -19,7 +19,7 @@ internal sealed class HealthEndpoints(IServiceProvider services, Func<bool> isRu
             "/ready" => await CheckAsync("ccr-ready", http.RequestAborted),
             "/health" => await CheckAsync("ccr", http.RequestAborted),
             "/metrics" => await _metrics.ScrapeAsync(http.RequestAborted),
-            _ => EndpointResponse.Text(StatusCodes.Status404NotFound, "The paths are /live, /ready, /health and /metrics."),
+            _ => EndpointResponse.Text(404, "The paths are /live, /ready, /health and /metrics."),
         };
         (http.Response.StatusCode, http.Response.ContentType) = (response.Status, response.ContentType);
         await http.Response.Body.WriteAsync(response.Body, http.RequestAborted);
@@ -28,7 +28,7 @@ internal sealed class HealthEndpoints(IServiceProvider services, Func<bool> isRu
     public void Dispose() => _metrics.Dispose();
 
     private static EndpointResponse Report(HealthStatus status) => EndpointResponse.Text(
-        status == HealthStatus.Unhealthy ? StatusCodes.Status503ServiceUnavailable : StatusCodes.Status200OK, $"{status}");
+        status == HealthStatus.Unhealthy ? 503 : 200, $"{status}");
 
     private async Task<EndpointResponse> CheckAsync(string name, CancellationToken cancellation) => Report(
         !isRunning() ? HealthStatus.Unhealthy : (await services.GetRequiredService<HealthCheckService>()

@@ -74,12 +74,10 @@ internal static class SidecarHost
                 : throw new ArgumentException($"{parts[0]} needs a value.");
         }
 
-        foreach (string? file in (string?[])[File.Exists(UsualFile) ? UsualFile : null, given.GetValueOrDefault("config")])
+        string?[] files = [File.Exists(UsualFile) ? UsualFile : null, given.GetValueOrDefault("config")];
+        foreach (string file in files.OfType<string>())
         {
-            if (file is not null)
-            {
-                ServiceConfiguration.AddFile(settings, Path.GetFullPath(file));
-            }
+            ServiceConfiguration.AddFile(settings, Path.GetFullPath(file));
         }
 
         settings.AddEnvironmentVariables().AddInMemoryCollection(given);

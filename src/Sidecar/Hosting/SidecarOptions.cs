@@ -50,7 +50,8 @@ internal sealed record SidecarOptions(
         string? program = Text(section, nameof(Program));
         Uri? address = null;
         Require(
-            program is null || (Uri.TryCreate(program, UriKind.Absolute, out address) && address.Scheme is "http" or "https"),
+            program is null
+            || (Uri.TryCreate(program, UriKind.Absolute, out address) && address.Scheme is "http" or "https"),
             $"{Section}:Program must be an address such as http://127.0.0.1:8000.");
         return new(
             control, Port(section, nameof(PostgreSql), 5433), Port(section, nameof(Calls), 3500),
@@ -93,9 +94,10 @@ internal sealed record SidecarOptions(
     private static string? Text(IConfiguration section, string name) =>
         section[name]?.Trim() is [_, ..] text ? text : null;
 
-    private static int Port(IConfiguration section, string name, int usual) => Text(section, name) is not { } text ? usual
+    private static int Port(IConfiguration section, string name, int usual) =>
+        Text(section, name) is not { } text ? usual
         : ushort.TryParse(text, CultureInfo.InvariantCulture, out ushort port) && port > 0 ? port
-        : throw new ArgumentException($"{Section}:{name} must be a port number, such as {usual}. It is on the loopback.");
+        : throw new ArgumentException($"{Section}:{name} must be a port of the loopback, such as {usual}.");
 
     /// <summary>Kestrel would listen on all interfaces for any host name that it does not know.</summary>
     private static string? Url(IConfiguration section, string name)

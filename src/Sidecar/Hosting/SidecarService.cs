@@ -105,11 +105,12 @@ internal sealed class SidecarService(IServiceProvider services, SidecarOptions o
         return part;
     }
 
-    /// <summary>Removes the socket of a sidecar that was killed, but no running sidecar's, and no file with data.</summary>
+    /// <summary>Removes the socket of a killed sidecar, but no running sidecar's, and no file with data.</summary>
     private async Task RemoveOldSocketAsync(CancellationToken cancellation)
     {
         FileInfo file = new(options.Control);
-        if (file.Directory is { Exists: false } || file is { Exists: true, Length: > 0 } || Directory.Exists(file.FullName))
+        if (file.Directory is { Exists: false } || file is { Exists: true, Length: > 0 }
+            || Directory.Exists(file.FullName))
         {
             throw new ArgumentException(
                 $"Sidecar:Control must name a new file in an existing directory, which '{options.Control}' does not.");

@@ -41,7 +41,8 @@ internal sealed class SocketListener(IConnectionHandler handler, ILogger logger)
         if (!OperatingSystem.IsWindows())
         {
             File.SetUnixFileMode(
-                path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.GroupWrite);
+                path,
+                UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.GroupWrite);
         }
 
         Start();
@@ -136,7 +137,7 @@ internal sealed class SocketListener(IConnectionHandler handler, ILogger logger)
         }
     }
 
-    /// <summary>Waits a moment for the first message, so that the program's write does not fail before its read.</summary>
+    /// <summary>Waits a moment for the program's first message, so that its write does not fail.</summary>
     private async Task RefuseAsync(NetworkStream stream)
     {
         await stream.WriteAsync(handler.Overloaded);

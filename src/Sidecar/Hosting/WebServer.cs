@@ -30,7 +30,8 @@ internal sealed class WebServer(WebApplication application) : IAsyncDisposable
             kestrel.AddServerHeader = false;
             kestrel.Limits.MaxConcurrentConnections = SidecarLimits.Connections;
             kestrel.Limits.MaxRequestBodySize = null; // only a body in a transaction is kept in memory
-            kestrel.RequestHeaderEncodingSelector = kestrel.ResponseHeaderEncodingSelector = static _ => Encoding.Latin1;
+            kestrel.RequestHeaderEncodingSelector = static _ => Encoding.Latin1;
+            kestrel.ResponseHeaderEncodingSelector = static _ => Encoding.Latin1;
         });
         builder.Services.AddSingleton(services.GetRequiredService<ILoggerFactory>());
         builder.Services.AddSingleton<IHostLifetime, NoSignals>();
@@ -49,7 +50,8 @@ internal sealed class WebServer(WebApplication application) : IAsyncDisposable
         catch (Exception e)
         {
             await application.DisposeAsync();
-            throw new IOException($"The sidecar cannot listen at {url} ({e.Message}). Change {setting}.", e.GetBaseException());
+            throw new IOException(
+                $"The sidecar cannot listen at {url} ({e.Message}). Change {setting}.", e.GetBaseException());
         }
     }
 

@@ -50,7 +50,7 @@ internal sealed class CallRelay(IReadOnlyDictionary<string, string> services, Op
         }
     }
 
-    /// <summary>A call that gets no response of the service fails the transaction, even if the program goes on.</summary>
+    /// <summary>A call without the service's response fails the transaction, even if the program goes on.</summary>
     private async Task<HttpResponseMessage> CallAsync(HttpContext http, Attempt attempt)
     {
         using CancellationTokenSource stop =
@@ -66,10 +66,12 @@ internal sealed class CallRelay(IReadOnlyDictionary<string, string> services, Op
                 + http.Request.Headers["Idempotency-Key"]))
             {
                 throw new InvalidOperationException(
-                    $"The same request was sent to {service.Name} twice. If that is meant, give each an Idempotency-Key.");
+                    $"The same request was sent to {service.Name} twice. If that is meant, give each an "
+                    + "Idempotency-Key.");
             }
 
-            using HttpRequestMessage request = HttpMessages.RequestOf(http.Request, address, new ByteArrayContent(body));
+            using HttpRequestMessage request =
+                HttpMessages.RequestOf(http.Request, address, new ByteArrayContent(body));
             HttpResponseMessage response = await HttpMessages.SendAsync(service.Client, request, stop.Token);
             if ((int)response.StatusCode >= StatusCodes.Status400BadRequest)
             {

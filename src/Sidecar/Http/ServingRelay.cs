@@ -11,7 +11,8 @@ namespace Ccr.Sidecar;
 /// </summary>
 internal sealed class ServingRelay(CcrRuntime ccr, OpenAttempts attempts, Uri program) : IDisposable
 {
-    private static readonly UriCreationOptions Unchanged = new() { DangerousDisablePathAndQueryCanonicalization = true };
+    private static readonly UriCreationOptions Unchanged =
+        new() { DangerousDisablePathAndQueryCanonicalization = true };
 
     private readonly HttpMessageInvoker _client = new(HttpMessages.NewHandler());
     private readonly string _program = program.AbsoluteUri.TrimEnd('/');
@@ -44,7 +45,8 @@ internal sealed class ServingRelay(CcrRuntime ccr, OpenAttempts attempts, Uri pr
         {
             http.Response.Clear();
             await HttpMessages.RespondAsync(
-                http, e is HttpRequestException ? StatusCodes.Status502BadGateway : StatusCodes.Status500InternalServerError,
+                http,
+                e is HttpRequestException ? StatusCodes.Status502BadGateway : StatusCodes.Status500InternalServerError,
                 TransientErrors.MessageOf(e));
         }
     }
@@ -61,11 +63,12 @@ internal sealed class ServingRelay(CcrRuntime ccr, OpenAttempts attempts, Uri pr
 
     private async Task<HttpResponseMessage> JoinAsync(HttpContext http)
     {
-        using HttpRequestMessage request = RequestOf(http, new ByteArrayContent(await HttpMessages.ReadBodyAsync(http)));
+        using HttpRequestMessage request =
+            RequestOf(http, new ByteArrayContent(await HttpMessages.ReadBodyAsync(http)));
         HttpResponseMessage? response = null;
         try
         {
-            // An error that leaves the outer call fails the whole transaction. RequestRejected undoes only this request.
+            // An error that leaves the outer call fails the whole transaction. A 4xx undoes only this request.
             await ccr.RunAsync(
                 async outer =>
                 {

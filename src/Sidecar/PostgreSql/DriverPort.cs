@@ -77,7 +77,8 @@ internal sealed class DriverPort(CcrRuntime ccr, OpenAttempts attempts) : IConne
         if (login.MinorVersion > 0 || login.Extensions.Count > 0)
         {
             MessageBuffer offer = new();
-            offer.AddNumbers('v', 3 << 16, login.Extensions.Count, string.Concat(login.Extensions.Select(one => one + "\0")));
+            string declined = string.Concat(login.Extensions.Select(one => one + "\0"));
+            offer.AddNumbers('v', 3 << 16, login.Extensions.Count, declined);
             await program.FlushAsync(offer, stop);
         }
 
@@ -89,10 +90,12 @@ internal sealed class DriverPort(CcrRuntime ccr, OpenAttempts attempts) : IConne
         // Without a name, drivers send the user name.
         string[] names = [.. ccr.Setup.Databases.Keys];
         string asked = login.Database.Replace(login.User, "", StringComparison.Ordinal);
-        if (ccr.Setup.Databases.GetValueOrDefault(asked == "" && names is [string only] ? only : asked) is not { } known)
+        asked = asked == "" && names is [string only] ? only : asked;
+        if (ccr.Setup.Databases.GetValueOrDefault(asked) is not { } known)
         {
             attempt.LastError = new ArgumentException(NearestWord.Sentence(
-                $"There is no database '{asked}'", asked, names, $"use a name in Ccr:Databases ({string.Join(", ", names)})."));
+                $"There is no database '{asked}'", asked, names,
+                $"use a name in Ccr:Databases ({string.Join(", ", names)})."));
             return Fatal("3D000", attempt.LastError.Message);
         }
 

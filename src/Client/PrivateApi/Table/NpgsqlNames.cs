@@ -218,9 +218,10 @@ internal static class NpgsqlNames
         BatchFilter = Quiet.Method(Tracing, "ConfigureBatchFilter", "Func`2").Since(9),
         TraceOpening = Quiet.Method(Tracing, "EnablePhysicalOpenTracing", "Boolean").Since(10);
 
-    /// <summary>Not among the rows, because the sidecar ships its own Npgsql, and applications do not need this.</summary>
+    /// <summary>Not among the rows, because only the sidecar needs this, and it ships its own Npgsql.</summary>
     public static readonly LibraryUse Sidecar = new(
-        isGuarantee: true, "Lends a session's stream.", "The sidecar does not start.", Connector, Status, InTransaction);
+        isGuarantee: true, "Lends a session's stream.", "The sidecar does not start.",
+        Connector, Status, InTransaction);
 
     public static readonly NamedMember
         Stream = Sidecar.Field(Session, "_stream", "Stream"),

@@ -34,7 +34,7 @@ internal sealed partial class SessionMachine
     private static string EncodingOf(string name) =>
         new([.. name.Where(char.IsAsciiLetterOrDigit).Select(char.ToUpperInvariant)]);
 
-    /// <summary>Applies the startup parameters. They last until the branch ends, so that no later one gets them.</summary>
+    /// <summary>Applies the startup parameters. They end with the branch, so that no later one gets them.</summary>
     private void Start()
     {
         StringBuilder query = new();
@@ -127,7 +127,8 @@ internal sealed partial class SessionMachine
 
     private bool ReceiveParameter(ReadOnlySpan<byte> body, Request request)
     {
-        if (MessageBuffer.TryReadText(ref body, out string name) && MessageBuffer.TryReadText(ref body, out string value))
+        if (MessageBuffer.TryReadText(ref body, out string name)
+            && MessageBuffer.TryReadText(ref body, out string value))
         {
             _start.Parameters[name] = value;
             _hasOtherName = name == ApplicationName ? value != _sessionName : _hasOtherName;

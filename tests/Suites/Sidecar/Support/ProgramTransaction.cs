@@ -42,7 +42,8 @@ internal sealed class ProgramTransaction : IDisposable
         return await command.ExecuteScalarAsync();
     }
 
-    public Task InsertAsync(string database, string id) => ExecuteAsync(database, $"INSERT INTO ledger VALUES ('{id}')");
+    public Task InsertAsync(string database, string id) =>
+        ExecuteAsync(database, $"INSERT INTO ledger VALUES ('{id}')");
 
     /// <summary>Sends a line, and returns the next reply.</summary>
     public async Task<ControlReply> SendAsync(string line)
