@@ -1,0 +1,115 @@
+using System.Data;
+using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Ccr.Databases.Testing;
+using Npgsql;
+
+namespace Ccr.Sidecar.Tests;
+
+/// <summary>Large results, many connections, and a server with TLS and SCRAM.</summary>
+[Trait("Category", "Long")]
+public sealed class LimitTests(Servers servers) : SidecarTest(servers)
+{
+    [Fact]
+    public async Task A_gigabyte_streams_each_way_in_bounded_memory_over_TLS_with_SCRAM()
+    {
+        await RequireTlsAsync(Servers.Second);
+        await using SidecarProcess sidecar = await SidecarProcess.StartAsync(
+            "secure", Servers.Setting("accounts", "Username=teller;Password=secret;SSL Mode=Require"));
+        using ProgramTransaction transaction = await ProgramTransaction.BeginAsync(sidecar, """{"timeoutMs":300000}""");
+        await using NpgsqlConnection connection = await transaction.OpenAsync("accounts", "Command Timeout=300");
+        long bytes = 0;
+
+        await using (NpgsqlCommand rows = new("SELECT repeat('x', 1 << 27) FROM generate_series(1, 8)", connection))
+        await using (NpgsqlDataReader reader = await rows.ExecuteReaderAsync(CommandBehavior.SequentialAccess))
+        {
+            while (await reader.ReadAsync())
+            {
+                await using Stream value = await reader.GetStreamAsync(0);
+                bytes += value.Length;
+            }
+        }
+
+        await using NpgsqlCommand length = new("SELECT length($1)", connection);
+        length.Parameters.AddWithValue(new byte[1 << 27]);
+        for (int round = 0; round < 8; round++)
+        {
+            bytes += (int)(await length.ExecuteScalarAsync())!;
+        }
+
+        Assert.Equal(2L << 30, bytes);
+        Assert.Equal("committed", (await transaction.SendAsync("commit")).State);
+        using Process process = Process.GetProcessById(sidecar.Process.Id);
+        Assert.InRange(process.PeakWorkingSet64, 0, 150 << 20);
+    }
+
+    [Fact]
+    public async Task A_second_connection_to_a_database_waits_and_then_fails_the_transaction()
+    {
+        using ProgramTransaction transaction = await ProgramTransaction.BeginAsync(Shop);
+        using RawDriver first = await RawDriver.OpenAsync(transaction, "orders");
+
+        PostgresException error = await Assert.ThrowsAsync<PostgresException>(() => transaction.OpenAsync("orders"));
+
+        Assert.Contains("one at a time", error.Message, StringComparison.Ordinal);
+        Assert.Equal("failed", (await transaction.SendAsync("commit")).State);
+    }
+
+    [Fact]
+    public async Task Connections_beyond_the_limit_are_refused()
+    {
+        await using SidecarProcess sidecar = await SidecarProcess.StartAsync("crowded", Servers.Setting("orders"));
+        List<Socket> silent = [];
+        try
+        {
+            for (int count = 0; count < SidecarLimits.Connections; count++)
+            {
+                await ConnectAsync(new IPEndPoint(IPAddress.Loopback, sidecar.PostgreSqlPort));
+                await ConnectAsync(new UnixDomainSocketEndPoint(sidecar.Socket));
+            }
+
+            using RawDriver driver = await RawDriver.OpenAsync(sidecar.PostgreSqlPort, Frontend.Startup("user\0x\0"));
+            using ProgramTransaction transaction = await ProgramTransaction.BeginAsync(sidecar);
+
+            Assert.Equal("E:53300", Frontend.Short(Assert.Single(driver.Greeting)));
+            Assert.Contains("which is the limit", transaction.Reply.Error, StringComparison.Ordinal);
+        }
+        finally
+        {
+            silent.ForEach(one => one.Dispose());
+        }
+
+        Task ConnectAsync(EndPoint address)
+        {
+            silent.Add(new(address.AddressFamily, SocketType.Stream, ProtocolType.Unspecified));
+            return silent[^1].ConnectAsync(address);
+        }
+    }
+
+    private static async Task RequireTlsAsync(PostgreSqlCluster server)
+    {
+        using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using X509Certificate2 certificate = new CertificateRequest("CN=localhost", key, HashAlgorithmName.SHA256)
+            .CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
+        (string Name, string Text)[] files =
+        [
+            ("server.crt", certificate.ExportCertificatePem()), ("server.key", key.ExportPkcs8PrivateKeyPem()),
+            ("pg_hba.conf", "hostssl all teller all scram-sha-256\nlocal all all trust\nhost all ccr all trust"),
+        ];
+        foreach ((string name, string text) in files)
+        {
+            // The server writes the files itself, so that it owns them.
+            await server.ExecuteAsync(
+                $"COPY (SELECT unnest(string_to_array('{text}', E'\\n'))) TO PROGRAM 'umask 077; cat >{name}'");
+        }
+
+        await server.ExecuteAsync("SET password_encryption = 'scram-sha-256'; "
+            + "CREATE ROLE teller LOGIN SUPERUSER PASSWORD 'secret'");
+        await server.ExecuteAsync("ALTER SYSTEM SET ssl = on");
+        await server.StopAsync();
+        await server.StartAsync();
+    }
+}

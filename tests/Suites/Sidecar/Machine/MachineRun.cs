@@ -1,0 +1,58 @@
+using System.Data;
+using System.Runtime.InteropServices;
+
+namespace Ccr.Sidecar.Tests;
+
+/// <summary>A machine between a script and a model server. A seed decides which bytes move next.</summary>
+internal sealed class MachineRun(Random random, byte[] script, ModelServer server, Leftovers? leftovers = null)
+{
+    private readonly List<byte> _unread = [], _received = [];
+    private int _sent;
+
+    public SessionMachine Machine { get; } = NewMachine(leftovers);
+
+    /// <summary>What the program has got after its greeting, without notices.</summary>
+    public List<string> Responses =>
+        [.. Frontend.Take([.. _received]).Where(one => one.Type != 'N').Select(Frontend.Short).Skip(3)];
+
+    public static SessionMachine NewMachine(Leftovers? leftovers = null) =>
+        new(new(IsolationLevel.ReadCommitted, [], new Dictionary<string, string>(), 1, leftovers ?? Leftovers.None));
+
+    /// <summary>Makes some steps, or all that remain.</summary>
+    public void Run(int steps = int.MaxValue)
+    {
+        for (int idle = 0; steps-- > 0 && idle < 60;)
+        {
+            idle = Step() > 0 ? 0 : idle + 1;
+            Assert.InRange(Math.Max(Machine.ToProgram.Count, Machine.ToServer.Count), 0, 3 * MessageBuffer.ChunkBytes);
+        }
+    }
+
+    private int Step()
+    {
+        int size = 1 + random.Next(random.Next(3) == 0 ? 8 : random.Next(2) == 0 ? 100 : 200_000), count;
+        switch (random.Next(4))
+        {
+            case 0:
+                count = Math.Min(size, script.Length - _sent);
+                _unread.AddRange(script.AsSpan(_sent, count));
+                _sent += count;
+                int taken = Machine.FromProgram(CollectionsMarshal.AsSpan(_unread));
+                _unread.RemoveRange(0, taken);
+                return count + taken;
+            case 1:
+                Span<byte> output = CollectionsMarshal.AsSpan(server.Output);
+                count = Machine.FromServer(output[..Math.Min(size, output.Length)]);
+                server.Output.RemoveRange(0, count);
+                return count;
+            case 2 when !Machine.IsBroken:
+                count = Machine.ToServer.Count;
+                server.Receive(Machine.ToServer.Take().Span);
+                return count;
+            default:
+                count = Machine.ToProgram.Count;
+                _received.AddRange(Machine.ToProgram.Take().Span);
+                return count;
+        }
+    }
+}
