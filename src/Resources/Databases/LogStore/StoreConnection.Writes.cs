@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
+using System.Data.Common;
 using System.Runtime.CompilerServices;
+using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
 
@@ -27,9 +29,7 @@ internal sealed partial class StoreConnection
         try
         {
             // The caller has to know whether a rejected write into a reserved batch was sent before.
-            isWritten = Use(
-                _ => write.IsPlain && TryPrepare(sql, cancel) ? sql.WritePrepared(write) : sql.Write(write),
-                row => 0, cancel, write.State, mayRetry: write.Fills == 0).Count > 0;
+            isWritten = Use(() => Send(sql, write, cancel), mayRetry: write.Fills == 0, cancel);
         }
         catch (IOException e)
         {
@@ -46,6 +46,31 @@ internal sealed partial class StoreConnection
         }
 
         return isWritten;
+    }
+
+    /// <summary>A prepared statement spares the server the planning, and both sides the batch's text.</summary>
+    private bool Send(StoreSql sql, BatchWrite write, CancellationToken cancel)
+    {
+        if (!write.IsPlain || _losesStatements || _session is not { IsDirect: true, Before: "" }
+            || sql.PlainWrite is not { } text)
+        {
+            return Execute(Wrap(sql.Write(write), mayKeep: true), row => 0, cancel, write.State).Count > 0;
+        }
+
+        bool isFirst = _preparedWrite is null;
+        ReadOnlySpan<object> values = [write.Node, write.Mark, write.From, write.To, write.Batch.ToArray()];
+        DbCommand command = _preparedWrite ??= Sql.CommandOf(_connection!, text);
+        for (int i = 0; i < values.Length; i++)
+        {
+            if (isFirst)
+            {
+                command.Parameters.Add(command.CreateParameter());
+            }
+
+            command.Parameters[i].Value = values[i];
+        }
+
+        return Execute(command, row => 0, prepares: isFirst, cancel).Count > 0;
     }
 
     /// <summary>

@@ -17,7 +17,8 @@ internal sealed partial class StoreConnection(StoreDatabases databases, bool isH
     private readonly SemaphoreSlim _connectionLock = new(1);
     private DbConnection? _connection;
     private volatile StoreSession? _session;
-    private bool _isPrepared, _losesStatements;
+    private DbCommand? _preparedWrite;
+    private bool _losesStatements;
 
     /// <summary>No connection pooler was in between when the connection was last opened.</summary>
     public bool IsDirect => _session is { IsDirect: true };
@@ -52,21 +53,12 @@ internal sealed partial class StoreConnection(StoreDatabases databases, bool isH
         _connectionLock.Release();
     }
 
-    /// <summary>Spares the server the parsing and planning of each write.</summary>
-    private bool TryPrepare(StoreSql sql, CancellationToken cancel)
-    {
-        if (!_isPrepared && IsDirect && !_losesStatements && sql.PrepareWrite is { } prepare)
-        {
-            Execute(_connection!, prepare, row => 0, cancel);
-            _isPrepared = true;
-        }
-
-        return _isPrepared;
-    }
-
     private List<T> Use<T>(
         Func<StoreSession, string> text, Func<DbDataReader, T> read, CancellationToken cancel, string? state = null,
-        bool mayKeep = true, bool mayRetry = true)
+        bool mayKeep = true) =>
+        Use(() => Execute(Wrap(text(_session!), mayKeep), read, cancel, state), mayRetry: true, cancel);
+
+    private T Use<T>(Func<T> run, bool mayRetry, CancellationToken cancel)
     {
         using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
         _connectionLock.Wait(cancel);
@@ -79,7 +71,7 @@ internal sealed partial class StoreConnection(StoreDatabases databases, bool isH
             {
                 cancel.ThrowIfCancellationRequested();
                 _connection ??= Blocking.Run(OpenAsync(cancel));
-                return Execute(_connection, Wrap(text(_session!), mayKeep), read, cancel, state);
+                return run();
             }
             catch (Exception e)
             {
@@ -96,20 +88,31 @@ internal sealed partial class StoreConnection(StoreDatabases databases, bool isH
         }
     }
 
-    private static List<T> Execute<T>(
-        DbConnection connection, string text, Func<DbDataReader, T> read, CancellationToken cancel,
-        string? state = null)
+    private List<T> Execute<T>(string text, Func<DbDataReader, T> read, CancellationToken cancel, string? state)
     {
-        List<T> rows = [];
         using DbCommand command =
-            Sql.CommandOf(connection, text, state is null ? [] : [new(StoreSql.StateParameter, state)]);
+            Sql.CommandOf(_connection!, text, state is null ? [] : [new(StoreSql.StateParameter, state)]);
+        return Execute(command, read, prepares: false, cancel);
+    }
+
+    private List<T> Execute<T>(DbCommand command, Func<DbDataReader, T> read, bool prepares, CancellationToken cancel)
+    {
+        // A blocking call can still need the pool. Npgsql sends several statements from there, and .NET can queue the
+        // event that ends a read from a socket.
+        using BlockedThreads.Region blocked = BlockedThreads.Enter(needsPool: true);
+        List<T> rows = [];
         command.CommandTimeout = 0;
-        Blocking.Run(CommitWait.RunAsync(connection, TimeoutSeconds, ReadAll, cancel));
+        Blocking.Run(CommitWait.RunAsync(_connection!, TimeoutSeconds, ReadAll, cancel));
         return rows;
 
         // Each result is read: the error of a commit comes after the rows.
         Task ReadAll()
         {
+            if (prepares)
+            {
+                command.Prepare();
+            }
+
             using DbDataReader reader = command.ExecuteReader();
             do
             {
@@ -155,6 +158,7 @@ internal sealed partial class StoreConnection(StoreDatabases databases, bool isH
     {
         try
         {
+            _preparedWrite?.Dispose();
             _connection?.Dispose();
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e))
@@ -162,6 +166,6 @@ internal sealed partial class StoreConnection(StoreDatabases databases, bool isH
             // The connection was already broken.
         }
 
-        (_connection, _isPrepared, _isInTransaction, _keepsSession) = (null, false, false, false);
+        (_connection, _preparedWrite, _isInTransaction, _keepsSession) = (null, null, false, false);
     }
 }

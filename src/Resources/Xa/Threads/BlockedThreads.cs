@@ -19,6 +19,9 @@ internal static class BlockedThreads
     private static readonly Lock Lock = new();
     private static readonly ThreadLimits Limits = new();
 
+    /// <summary>The monitor sleeps between two heartbeats of an idle process.</summary>
+    private static readonly ManualResetEventSlim HasWaiters = new(false, spinCount: 0);
+
     [ThreadStatic]
     private static bool s_isCounted;
 
@@ -49,6 +52,11 @@ internal static class BlockedThreads
             s_blocked += blocked;
             s_waiting += waiting;
             Require(s_waiting == 0 ? 0 : s_required);
+            if (waiting > 0)
+            {
+                HasWaiters.Set();
+            }
+
             if (waiting > 0 && !s_isMonitored)
             {
                 new Thread(Monitor) { IsBackground = true, Name = "Ccr pool monitor" }.UnsafeStart();
@@ -65,21 +73,19 @@ internal static class BlockedThreads
 
     private static void Monitor()
     {
-        PoolSample before = PoolSample.Take();
-        for (int idle = 0, sinceStall = 0; ; sinceStall++)
+        for (int sinceStall = 0; ; sinceStall++)
         {
+            HasWaiters.Wait(Timeout.Infinite);
+            PoolSample before = PoolSample.Take();
             Thread.Sleep(TickMs);
             PoolSample now = PoolSample.Take();
             lock (Lock)
             {
-                idle = s_waiting == 0 ? idle + 1 : 0;
-                if (idle == QuietTicks)
+                if (s_waiting == 0)
                 {
-                    s_isMonitored = false;
-                    return;
+                    HasWaiters.Reset();
                 }
-
-                if (s_waiting > 0 && now.IsStalledSince(before))
+                else if (now.IsStalledSince(before))
                 {
                     int busy = Math.Max(s_blocked, BusyThreads());
                     Require(Math.Min(busy + (int)Math.Min(now.Queued + 1, 1 + (busy / 2)), ThreadsMax));
@@ -90,8 +96,6 @@ internal static class BlockedThreads
                     Require(0);
                 }
             }
-
-            before = now;
         }
     }
 

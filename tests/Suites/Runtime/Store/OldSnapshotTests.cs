@@ -93,8 +93,10 @@ public sealed class OldSnapshotTests(Servers servers, ITestOutputHelper output) 
         owner.Commit(1);
         long at = slot.LastFilled - 1;
         string hex = await orders.AskAsync($"SELECT encode(batch, 'hex') FROM ccr.log WHERE position = {at}");
-        BatchWrite late =
-            new(slot.Node, slot.Mark, at - 1, slot.Position, hex, null) { Reserves = (int)(slot.Position - at) };
+        BatchWrite late = new(slot.Node, slot.Mark, at - 1, slot.Position, Convert.FromHexString(hex), null)
+        {
+            Reserves = (int)(slot.Position - at),
+        };
 
         Assert.True(store.Table.TryWrite(late, Wait.Token()));
 

@@ -12,7 +12,7 @@ namespace Ccr.Runtime.Tests;
 [Trait("Category", "Long")]
 public sealed class OutageTests(Servers servers, ITestOutputHelper output) : ReplicaTest(servers, output)
 {
-    private const string LogWrite = "EXECUTE ccr_log";
+    private const string LogWrite = StoreTest.PreparedWrite;
 
     [Fact]
     public async Task A_pause_between_two_databases_does_not_fail_the_transaction_of_an_only_replica()

@@ -30,7 +30,7 @@ public sealed class PreparedWriteTests(Servers servers, ITestOutputHelper output
 
         Array.ForEach(counters, owner.Commit);
 
-        string prepared = await orders.AskAsync("SELECT count(*) FROM writes WHERE query LIKE 'EXECUTE%'");
+        string prepared = await orders.AskAsync("SELECT count(*) FROM writes WHERE query LIKE '%$5%'");
         Assert.InRange(int.Parse(prepared, provider: null), min, max);
         Assert.Equal("on", await orders.AskAsync("SELECT string_agg(DISTINCT sync, ',') FROM writes"));
         owner.Dispose();

@@ -224,7 +224,7 @@ public sealed class StoreContractTests(Servers servers, ITestOutputHelper output
     private Place InDatabase(Db database) => new(() => StoreIn(database))
     {
         OpenBehindGate = () => StoreIn(database with { Gate = _gate = new(database.Gate.Port) }),
-        Append = database.IsMariaDb ? "INTO ccr_log SELECT node" : "EXECUTE ccr_log",
+        Append = database.IsMariaDb ? "INTO ccr_log SELECT node" : PreparedWrite,
         SuspectAsync = () => database.AskAsync($"UPDATE {Slots(database)} SET status = 'unfinished'"),
         PositionAsync = async () =>
             long.Parse(await database.AskAsync($"SELECT position FROM {Slots(database)}"), provider: null),

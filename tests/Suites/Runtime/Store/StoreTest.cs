@@ -14,6 +14,9 @@ namespace Ccr.Runtime.Tests;
 public abstract class StoreTest(Servers servers, ITestOutputHelper output)
     : HostingTest(servers, output), IAsyncLifetime
 {
+    /// <summary>Names the first prepared statement of Npgsql's connection in the message that binds it.</summary>
+    internal const string PreparedWrite = "\0_p1\0";
+
     private readonly List<IAsyncDisposable> _stores = [];
     private readonly List<Owner> _owners = [];
 

@@ -124,7 +124,7 @@ public sealed class TakeoverTests(Servers servers, ITestOutputHelper output) : R
         await using AtomicAction action = await CcrOf(cut).BeginAsync();
         await InsertAsync(await action.OpenAsync(CcrOf(cut).Database(orders.Name)), 1);
         await InsertAsync(await action.OpenAsync(CcrOf(cut).Database(stock.Name)), 1);
-        Task silence = gate.SwallowAsync("ccr.slots", "EXECUTE ccr_log");
+        Task silence = gate.SwallowAsync("ccr.slots", StoreTest.PreparedWrite);
         Task waiting = action.CommitAsync();
         await silence;
         await PreparedAsync(orders, stock);

@@ -59,9 +59,9 @@ internal sealed class ModelCommand : DbCommand
 
     private Task<ModelReader> RunAsync(CancellationToken cancel) => ((ModelConnection)Connection!).ExecuteAsync(
         CommandText,
-        (_parameters?.Cast<DbParameter>() ?? []).ToDictionary(
-            one => one.ParameterName.TrimStart('@'),
-            one => one.Value switch { DBNull => null, int number => (long)number, var value => value }),
+        (_parameters?.Cast<DbParameter>() ?? []).Index().ToDictionary(
+            one => one.Item.ParameterName is "" ? $"{one.Index + 1}" : one.Item.ParameterName.TrimStart('@'),
+            one => one.Item.Value switch { DBNull => null, int number => (long)number, var value => value }),
         CommandTimeout,
         isOneByOne: false,
         cancel);

@@ -6,7 +6,6 @@ namespace Ccr.ApplicationSimulation.Servers;
 internal sealed class PostgreSqlSession(Server server) : Session(server)
 {
     private readonly Dictionary<string, string> _settings = [], _localSettings = [];
-    private readonly Dictionary<string, Query> _statements = [];
     private readonly Dictionary<string, KeyValuePair<string, string>[]> _settingsAtSavepoints = [];
     private bool _hasFailed;
 
@@ -71,13 +70,6 @@ internal sealed class PostgreSqlSession(Server server) : Session(server)
         if (tokens.Take("show") && tokens.Next().Text is var shown)
         {
             return s => Relation.Of(shown, [[s.Session.Setting(shown)]]);
-        }
-
-        if (tokens.Take("execute") && tokens.Next().Text is var name
-            && new ExpressionParser(tokens, new(tokens)).Arguments() is var arguments)
-        {
-            return s => ((PostgreSqlSession)s.Session)._statements[name](new Scope(
-                s.Session, arguments.Index().ToDictionary(one => $"{one.Index + 1}", one => one.Item(s))));
         }
 
         Action<PostgreSqlSession>? command = CompileAction(tokens);
@@ -150,17 +142,6 @@ internal sealed class PostgreSqlSession(Server server) : Session(server)
         {
             string branch = tokens.Next().Text;
             return first == "prepare" ? s => s.Prepare(branch) : s => s.Finish(branch, commits: first == "commit");
-        }
-
-        if (tokens.Take("prepare") && tokens.Next().Text is var name)
-        {
-            while (tokens.Next().Text != "as")
-            {
-                // The types of its parameters do not matter.
-            }
-
-            Query query = CompileOne(tokens);
-            return s => s._statements[name] = query;
         }
 
         int start = tokens.Position;

@@ -63,7 +63,7 @@ internal sealed class Traps(Deployment world)
             case Trap.SlowScans when commitsPrepared && link.Server.Database != world.Plan.Outbox:
                 replica.Network.Delay(link, Random.Seconds(3, 7));
                 return execute;
-            case Trap.LostLogReply when Has("ccr_log", "ccr.log", "EXECUTE") && Random.Chance(0.3):
+            case Trap.LostLogReply when Has("ccr_log", "ccr.log") && Random.Chance(0.3):
                 request.Answered = () => world.Scheduler.Post(replica.Process, 100, () => link.Break());
                 world.Freeze(replica, Random.Seconds(8, 18));
                 return execute;

@@ -190,11 +190,8 @@ internal sealed class PostgreSqlStore : StoreSql
         return WriteOf(write.Set, fence, $"{write.At}", BytesOf(write), more);
     }
 
-    public override string PrepareWrite => "PREPARE ccr_log (text, bigint, bigint, bigint, bytea) AS " + WriteOf(
+    public override string PlainWrite { get; } = WriteOf(
         "position = $4, beat = beat + 1", "node = $1 AND mark = $2 AND position IN ($3, $4)", "$4", "$5");
-
-    public override string WritePrepared(BatchWrite write) =>
-        $"EXECUTE ccr_log ('{write.Node}', {write.Mark}, {write.From}, {write.To}, {BytesOf(write)})";
 
     /// <summary>
     /// Ends the sessions with these tags. It spares a commit that waits for a synchronous standby, which would

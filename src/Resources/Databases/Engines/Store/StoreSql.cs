@@ -96,11 +96,11 @@ internal abstract class StoreSql
     /// </summary>
     public abstract string Write(BatchWrite write);
 
-    /// <summary>Prepares the statement for <see cref="WritePrepared"/>. Null where there is none.</summary>
-    public virtual string? PrepareWrite => null;
-
-    /// <summary>Like <see cref="Write"/> for a plain write, after <see cref="PrepareWrite"/>.</summary>
-    public virtual string WritePrepared(BatchWrite write) => Write(write);
+    /// <summary>
+    /// <see cref="Write"/> for any plain write, or null. Its parameters are the node, the mark, the two positions and
+    /// the batch.
+    /// </summary>
+    public virtual string? PlainWrite => null;
 
     /// <summary>Ends the open transactions of processes, on the connection's server.</summary>
     public abstract Task EndSessionsAsync(DbConnection connection, IEnumerable<string> tags, CancellationToken cancel);
@@ -184,10 +184,13 @@ internal sealed record StoreSession(bool IsDirect, string OriginQuery, string Be
 /// <param name="Mark">The writer's mark.</param>
 /// <param name="From">The position that the slot must have.</param>
 /// <param name="To">Its position afterwards.</param>
-/// <param name="Hex">The batch.</param>
+/// <param name="Batch">The log records.</param>
 /// <param name="Snapshot">More assignments to the slot's columns; null where the batch is no snapshot.</param>
-internal sealed record BatchWrite(string Node, long Mark, long From, long To, string Hex, string? Snapshot)
+internal sealed record BatchWrite(
+    string Node, long Mark, long From, long To, ReadOnlyMemory<byte> Batch, string? Snapshot)
 {
+    public string Hex => Convert.ToHexString(Batch.Span);
+
     /// <summary>The value of <see cref="StoreSql.StateParameter"/> in <see cref="Snapshot"/>.</summary>
     public string? State { get; init; }
 
