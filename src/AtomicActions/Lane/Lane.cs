@@ -277,11 +277,7 @@ public sealed class Lane
                 Recovery.RetryNow(asked.Action, null);
                 break;
             case PeerFinished finished:
-                foreach (Coordinator coordinator in Actions.All.ToArray())
-                {
-                    coordinator.Up?.SuperiorFinished(finished.Last);
-                }
-
+                End(finished);
                 break;
             case DeclaredGone gone:
                 GoneParticipants.Declare(this, gone);
@@ -307,6 +303,9 @@ public sealed class Lane
         SelfLabel = WirePhrases.ManagerLabel + Self.Node.Value;
         Recovery.Restart(restarted);
     }
+
+    private void End(PeerFinished finished) =>
+        Array.ForEach([.. Actions.All], coordinator => coordinator.Up?.SuperiorFinished(finished.Last));
 
     private void End(SessionId session)
     {
