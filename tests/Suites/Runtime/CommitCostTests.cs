@@ -23,7 +23,7 @@ public sealed class CommitCostTests(Servers servers, ITestOutputHelper output) :
 
     [Fact]
     public Task A_call_to_a_service_stays_within_its_costs() =>
-        CheckAsync(isMariaDb: false, new Cost("ccr-call", 115_000, 6, 12));
+        CheckAsync(isMariaDb: false, new Cost("ccr-call", 102_000, 6, 12));
 
     private async Task CheckAsync(bool isMariaDb, params Cost[] limits)
     {
