@@ -34,6 +34,7 @@ internal sealed class DeadlockDetector
     private XaDatabase[] _related = [];
     private WriteLockWait[] _writeLocks = [];
     private ReadLockWait[] _readLocks = [];
+    private HashSet<OpenTransaction> _waitingForPools = [];
     private WaitGraph _previous = new();
     private long _alertUntilMs;
 
@@ -179,6 +180,7 @@ internal sealed class DeadlockDetector
         lock (OpenTransaction.Lock)
         {
             tickets = [.. OpenTransaction.All.SelectMany(one => one.Tickets).Where(one => one.Branch is not null)];
+            _waitingForPools = [.. OpenTransaction.All.Where(one => one.Tickets.Exists(ticket => ticket.IsWaiting))];
             _writeLocks = WriteLockWait.All();
             _readLocks = [.. tickets.Select(ReadLockWait.Of).OfType<ReadLockWait>()];
         }
@@ -219,7 +221,7 @@ internal sealed class DeadlockDetector
             _observers.TryAdd(database, new LockObserver(database, user.Log));
             if (_observers[database].IsReady)
             {
-                reads[database] = _observers[database].ReadAsync();
+                reads[database] = _observers[database].ReadAsync([.. WaitingTwice(open, database)]);
             }
         }
 
@@ -235,6 +237,15 @@ internal sealed class DeadlockDetector
 
         return readings;
     }
+
+    /// <summary>The busy backends in a database whose transactions may wait for something else too.</summary>
+    private IEnumerable<int> WaitingTwice(ILookup<OpenTransaction, WatchedSession> open, XaDatabase database) =>
+        from sessions in open
+        where sessions.Count(one => one.Statement != 0) > 1 || _waitingForPools.Contains(sessions.Key)
+            || _services.WaitsElsewhere(sessions.Key)
+        from session in sessions
+        where session.Statement != 0 && session.Database == database
+        select session.Branch.ServerIds.Backend;
 
     /// <summary>The sessions of transactions that wait in one database, and are waited for in another.</summary>
     private static List<(WatchedSession, SessionOwner)> FindLinks(

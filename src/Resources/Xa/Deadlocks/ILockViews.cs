@@ -1,7 +1,10 @@
 namespace Ccr.Resources.Xa;
 
 /// <summary>One session waits for a lock that another one holds, or has requested earlier.</summary>
-/// <remarks>A session is "BACKEND:TRANSACTION", so that a reused connection counts as another session.</remarks>
+/// <remarks>
+/// A session is "BACKEND:TRANSACTION", so that a reused connection counts as another session. A lock may stand between
+/// its waiters and its holders, as if it were a session. That saves an entry for each pair of them.
+/// </remarks>
 internal readonly record struct LockWait(string Waiter, string Holder)
 {
     /// <summary>These backends, followed by all that they wait for, directly or not.</summary>
@@ -28,7 +31,14 @@ internal interface ILockViews : IAsyncDisposable
     /// <summary>True if frequent reads return old data.</summary>
     bool IsCached { get; }
 
-    Task<List<LockWait>> ReadWaitsAsync();
+    /// <summary>
+    /// Reads waits that lead from each waiter to all holders that it waits for. A wait for an earlier request in the
+    /// same queue may be left out, because that request only leads to those holders too.
+    /// </summary>
+    /// <param name="waitingTwice">
+    /// Backends whose transactions wait elsewhere at the same time. The waits for their requests are not left out.
+    /// </param>
+    Task<List<LockWait>> ReadWaitsAsync(int[] waitingTwice);
 
     /// <summary>Returns what the detectors of other processes have published in this database.</summary>
     Task<IEnumerable<byte[]>> ReadPublishedAsync();

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Globalization;
 
 namespace Ccr.Resources.Xa;
 
@@ -25,19 +26,25 @@ internal sealed class LockObserver(XaDatabase database, Action<string> log)
     public bool IsCached => _views is { IsCached: true };
 
     /// <summary>Reads the database's lock waits. Returns null if the database could not be read.</summary>
-    public async Task<LockReading?> ReadAsync()
+    /// <param name="waitingTwice">This process's share of what <see cref="ILockViews.ReadWaitsAsync"/> takes.</param>
+    public async Task<LockReading?> ReadAsync(int[] waitingTwice)
     {
         LockReading? reading = null;
         await RunAsync(async views =>
         {
             // A chain may be extended only by a wait that is read after it.
             byte[][]? before = _hadWaits ? [.. await views.ReadPublishedAsync().ConfigureAwait(false)] : null;
-            List<LockWait> waits = await views.ReadWaitsAsync().ConfigureAwait(false);
+            List<SessionOwner> owners = [.. (before ?? []).SelectMany(SessionOwner.Parse)];
+            List<SessionChain> chains = [.. (before ?? []).SelectMany(SessionChain.Parse)];
+            List<LockWait> waits = await views.ReadWaitsAsync([.. waitingTwice.Union(HoldersOf(owners, chains))])
+                .ConfigureAwait(false);
             _hadWaits = waits.Count > 0;
-            IEnumerable<byte[]> others =
-                before ?? (_hadWaits ? await views.ReadPublishedAsync().ConfigureAwait(false) : []);
-            reading = new LockReading(
-                waits, [.. others.SelectMany(SessionOwner.Parse)], [.. (before ?? []).SelectMany(SessionChain.Parse)]);
+            if (before is null && _hadWaits)
+            {
+                owners = [.. (await views.ReadPublishedAsync().ConfigureAwait(false)).SelectMany(SessionOwner.Parse)];
+            }
+
+            reading = new LockReading(waits, owners, chains);
         }).ConfigureAwait(false);
         return reading;
     }
@@ -56,6 +63,12 @@ internal sealed class LockObserver(XaDatabase database, Action<string> log)
         await _last.ConfigureAwait(false);
         await DisconnectAsync().ConfigureAwait(false);
     }
+
+    /// <summary>Other processes publish a holder only if its transaction waits elsewhere.</summary>
+    private static IEnumerable<int> HoldersOf(List<SessionOwner> owners, List<SessionChain> chains) =>
+        owners.Where(one => !one.IsWaiting).Select(one => one.Session).Concat(chains.Select(one => one.Session))
+            .Select(session => int.TryParse(
+                session.Split(':')[0], NumberStyles.None, CultureInfo.InvariantCulture, out int backend) ? backend : 0);
 
     private async Task RunAfterAsync(Task previous, Func<ILockViews, Task> operation)
     {

@@ -77,6 +77,10 @@ internal sealed class ServiceDeadlocks
         || (_parts.TryGetValue(sessions.Key, out TransactionPart? part) && part.WaitsElsewhereSinceMs is { } sinceMs
             && (sinceMs <= slowSinceMs || part.Remote.Any(chain => !chain.IsOfPool)));
 
+    /// <summary>True if a part of this transaction waits in another process.</summary>
+    public bool WaitsElsewhere(OpenTransaction transaction) =>
+        _parts.GetValueOrDefault(transaction)?.WaitsElsewhereSinceMs is not null;
+
     /// <summary>Extends each chain by one step. Returns true if a cycle of locks is being confirmed.</summary>
     public bool Advance(
         ILookup<OpenTransaction, WatchedSession> open, Dictionary<XaDatabase, LockReading> readings, long slowSinceMs)

@@ -48,7 +48,7 @@ internal sealed class MySqlLockViews(DbConnection connection, DriverPool pool, b
 
     public bool IsCached => true;
 
-    public Task<List<LockWait>> ReadWaitsAsync() => Sql.RowsAsync(
+    public Task<List<LockWait>> ReadWaitsAsync(int[] waitingTwice) => Sql.RowsAsync(
         connection, isMariaDb ? MariaDbWaits : MySqlWaits, static row => new LockWait(row.Text(0), row.Text(1)),
         default);
 

@@ -14,23 +14,9 @@ internal sealed class PostgreSqlLockViews(DbConnection connection) : ILockViews
     private const ulong FirstPosition = 0xCC00;
     private const ulong Header = 0xCC00_6363_7231_0000; // "ccr1"
 
-    // The planner overestimates these views, and would compile each query.
-    private const string Begin = "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL jit = off";
-
-    private const string Waits = """
-        WITH locks AS MATERIALIZED (
-            SELECT pid, granted, locktype, transactionid, virtualtransaction AS owner,
-                ROW(locktype, database, relation, page, tuple, transactionid, classid, objid, objsubid)::text AS target
-            FROM pg_catalog.pg_locks),
-        waits AS MATERIALIZED (
-            SELECT pid || ':' || owner AS waiter, target, unnest(pg_catalog.pg_blocking_pids(pid)) AS holder
-            FROM locks WHERE NOT granted)
-        SELECT waiter, pid || ':' || owner FROM waits JOIN locks ON pid = holder AND locktype = 'virtualxid'
-        UNION
-        SELECT waiter, 'x' || own.transactionid || ':' FROM waits
-            JOIN locks held ON holder = 0 AND held.pid IS NULL AND held.target = waits.target
-            JOIN locks own ON own.pid IS NULL AND own.owner = held.owner AND own.locktype = 'transactionid'
-        """;
+    // The planner misjudges these views. It would compile each query, and scan all locks for each lock.
+    private const string Begin =
+        "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL jit = off; SET LOCAL enable_nestloop = off";
 
     private const string Keys = """
         SELECT pid, (classid::int8 << 32) | objid::int8 FROM pg_catalog.pg_locks
@@ -42,11 +28,15 @@ internal sealed class PostgreSqlLockViews(DbConnection connection) : ILockViews
 
     public bool IsCached => false;
 
-    public Task<List<LockWait>> ReadWaitsAsync()
+    public async Task<List<LockWait>> ReadWaitsAsync(int[] waitingTwice)
     {
-        string query = _hasBegun ? Waits : $"{Begin}; {Waits}";
-        _hasBegun = true;
-        return Sql.RowsAsync(connection, query, static row => new LockWait(row.Text(0), row.Text(1)), default);
+        PostgreSqlLockQueue[] queues = await ReadQueuesAsync(waitingTwice).ConfigureAwait(false);
+        if (queues.SelectMany(queue => queue.InDoubt).Except(waitingTwice).ToArray() is [_, ..] inDoubt)
+        {
+            queues = await ReadQueuesAsync([.. waitingTwice, .. inDoubt]).ConfigureAwait(false);
+        }
+
+        return [.. queues.SelectMany(queue => queue.Waits)];
     }
 
     public async Task<IEnumerable<byte[]>> ReadPublishedAsync() =>
@@ -96,6 +86,36 @@ internal sealed class PostgreSqlLockViews(DbConnection connection) : ILockViews
         }
 
         return content[..length];
+    }
+
+    /// <summary>Selects the holders and waiters of each lock that has a queue, and the blockers of some.</summary>
+    private static string QueuesQuery(int[] placed) => $"""
+        WITH locks AS MATERIALIZED (
+            SELECT pid, mode, granted, locktype, transactionid, virtualtransaction AS owner, ROW(locktype, database,
+                relation, page, tuple, virtualxid, transactionid, classid, objid, objsubid)::text AS target
+            FROM pg_catalog.pg_locks WHERE mode <> 'SIReadLock')
+        SELECT l.target, coalesce(l.pid || ':' || l.owner, 'x' || own.transactionid || ':'), l.pid, l.mode, l.granted,
+            CASE WHEN NOT l.granted AND l.pid = ANY (ARRAY[{string.Join(',', placed)}]::int[])
+                THEN array_to_string(pg_catalog.pg_blocking_pids(l.pid), ' ') END
+        FROM locks l
+        LEFT JOIN locks own ON l.pid IS NULL AND own.pid IS NULL AND own.owner = l.owner
+            AND own.locktype = 'transactionid'
+        WHERE l.target IN (SELECT target FROM locks WHERE NOT granted)
+        """;
+
+    private static PostgreSqlLockQueue.Row ReadRow(DbDataReader row) => new(
+        row.Text(0), row.Text(1), (int)row.Number(2), row.Text(3), IsGranted: row.Number(4) != 0,
+        [.. row.Text(5).Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(int.Parse)]);
+
+    private async Task<PostgreSqlLockQueue[]> ReadQueuesAsync(int[] placed)
+    {
+        string query = _hasBegun ? QueuesQuery(placed) : $"{Begin}; {QueuesQuery(placed)}";
+        _hasBegun = true;
+        return
+        [
+            .. (await Sql.RowsAsync(connection, query, ReadRow, default).ConfigureAwait(false))
+                .GroupBy(row => row.Target).Select(rows => new PostgreSqlLockQueue(rows)),
+        ];
     }
 
     /// <summary>The login role owns the backends, also if the application's sessions begin with SET ROLE.</summary>

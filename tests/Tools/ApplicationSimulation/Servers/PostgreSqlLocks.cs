@@ -10,7 +10,8 @@ internal static class PostgreSqlLocks
 
     /// <summary>The query on the model's views, or null if the model does not replace it.</summary>
     public static string? Simplify(string sql) =>
-        sql.Contains("pg_blocking_pids", StringComparison.Ordinal) ? "SELECT waiter, holder FROM lock_waits"
+        sql.Contains("pg_blocking_pids", StringComparison.Ordinal)
+            ? "SELECT target, owner, pid, mode, granted, blockers FROM lock_waits"
         : sql.Contains("objsubid = 1 AND mode = 'ShareLock'", StringComparison.Ordinal)
             ? "SELECT pid, published FROM advisory_keys WHERE pid <> pg_backend_pid()"
         : sql.Contains("pg_try_advisory_xact_lock_shared(k)", StringComparison.Ordinal)
@@ -22,8 +23,9 @@ internal static class PostgreSqlLocks
     /// <summary>If the server denies it, only a timeout ends a deadlock between servers.</summary>
     public static Relation Waits(Session reader) => !reader.Server.ShowsLocks
         ? throw reader.Error(ErrorCode.Denied)
-        : Relation.Of("waiter holder", reader.Server.Sessions.Where(one => one.WaitsFor is not null)
-            .Select(one => new object?[] { NameOf(one.Transaction), NameOf(one.WaitsFor!) }));
+        : Relation.Of("target owner pid mode granted blockers", reader.Server.Sessions
+            .Where(one => one.WaitsFor is not null).GroupBy(one => one.WaitsFor!, one => one.Transaction)
+            .SelectMany(queue => queue.Prepend(queue.Key).Select(one => RowOf(one, queue.Key))));
 
     public static Relation Keys(Server server) => Relation.Of(
         "pid published",
@@ -40,6 +42,11 @@ internal static class PostgreSqlLocks
         session?.Cancel();
         return session is not null;
     }
+
+    /// <summary>Every wait of the model is for the end of a transaction, so no waiter blocks another.</summary>
+    private static object?[] RowOf(Transaction one, Transaction holder) => one == holder
+        ? [$"({holder.Id})", NameOf(one), one.Session?.Id, "ExclusiveLock", true, null]
+        : [$"({holder.Id})", NameOf(one), one.Session?.Id, "ShareLock", false, null];
 
     private static string NameOf(Transaction one) => one.Name is null ? $"{one.Session!.Id}:{one.Id}" : $"x{one.Id}:";
 }
