@@ -8,7 +8,9 @@ namespace Ccr.Resources.Xa;
 /// <summary>The connection pool of a database's driver: its limits, its errors, and connections outside it.</summary>
 internal sealed class DriverPool
 {
-    private const int ClearIntervalMs = 10_000, BackendExitMs = 200;
+    public const int BackendExitMs = 200;
+
+    private const int ClearIntervalMs = 10_000;
 
     private static readonly TimeSpan EndSessionTimeout = TimeSpan.FromSeconds(1);
 
@@ -42,6 +44,10 @@ internal sealed class DriverPool
 
     /// <summary>Equal for pools that share a server's connections, if their connection strings agree.</summary>
     public string Server { get; }
+
+    /// <summary>This database, and the application's others on its <see cref="Server"/>.</summary>
+    public IEnumerable<XaDatabase> OfSameServer =>
+        _database.Related.Union([_database]).Where(one => one.Pool.Driver.Server == Server);
 
     /// <summary>The server's name for the database.</summary>
     public string Catalog { get; }
@@ -85,10 +91,9 @@ internal sealed class DriverPool
         {
             // After a burst, idle connections of this process may fill the server.
             _mayClearAtMs = Time.NowMs() + ClearIntervalMs;
-            IEnumerable<DriverPool> pools = _database.Related.Union([_database]).Select(one => one.Pool.Driver);
-            foreach (DriverPool pool in pools.Where(one => one.Server == Server))
+            foreach (XaDatabase database in OfSameServer)
             {
-                pool.Clear();
+                database.Pool.Driver.Clear();
             }
 
             await Time.DelayAsync(BackendExitMs, cancellation).ConfigureAwait(false);

@@ -97,7 +97,7 @@ internal sealed partial class PoolQueue(DriverPool driver)
 
         if (endsBurst)
         {
-            driver.Clear(); // idle connections would keep other clients out of the full server for minutes
+            Clear(); // idle connections would keep other clients out of the full server for minutes
         }
     }
 
@@ -137,6 +137,11 @@ internal sealed partial class PoolQueue(DriverPool driver)
     private void Admit(PoolTicket ticket)
     {
         Move(ticket, TicketState.Opening, _admitted);
+        if (_admitted.Count >= ConnectsMax && _admitted.Count > Peak)
+        {
+            ConnectOthers();
+        }
+
         ticket.AdmittedAtMs = NowMs;
         ticket.Admitted?.TrySetResult();
         foreach (PoolTicket other in ticket.Transaction.Tickets)
@@ -268,9 +273,9 @@ internal sealed partial class PoolQueue(DriverPool driver)
         {
             return null;
         }
-        catch (DbException e) when (!isUnpooled && driver.IsServerFull(e))
+        catch (DbException e) when (driver.IsServerFull(e))
         {
-            if (!Requeue(ticket))
+            if ((isUnpooled || !Requeue(ticket)) && !await WaitForRoomAsync(cancellation).ConfigureAwait(false))
             {
                 throw;
             }
@@ -283,6 +288,7 @@ internal sealed partial class PoolQueue(DriverPool driver)
             {
                 ticket.Redirect?.Dispose();
                 ticket.Redirect = null;
+                _rejected = connection is null ? _rejected : null;
                 if (connection is not null && !isUnpooled)
                 {
                     Move(ticket, TicketState.Open, _admitted);
