@@ -61,6 +61,21 @@ public sealed class LockCycleTests(World world, ITestOutputHelper output) : Cycl
     }
 
     [Fact]
+    public async Task A_cycle_through_a_parallel_call_in_a_queue_ends_while_the_lock_is_still_held()
+    {
+        App depot = await DeployAsync("depot"), bank = await DeployAsync("bank");
+        App shop = await DeployAsync("shop", [depot, bank]);
+        Step queue = Call(depot, Sql("SELECT pg_advisory_xact_lock(1)")), row = Call(bank, Lock());
+
+        int[] attempts = await CollideAsync(
+            (shop[0], queue, _ => Until.TrueAsync(() => Victims is [_], "the cycle has a victim")),
+            (shop[0], Insert(), replica => Task.WhenAll(queue(replica), row(replica))),
+            (shop[0], row, Both(_ => Victims is [] ? UntilWaitingAsync(depot, 1) : Task.CompletedTask, queue)));
+
+        Assert.Equal([1, 1, 2], attempts);
+    }
+
+    [Fact]
     public async Task A_long_wait_without_a_cycle_is_left_alone()
     {
         App depot = await DeployAsync("depot"), shop = await DeployAsync("shop", [depot]);
