@@ -46,6 +46,7 @@ internal static class Registry
         CommitBenchmark.OneDatabase,
         CommitBenchmark.Service,
         CommitBenchmark.LastRelease,
+        new HotCallBenchmark(),
         new ShortProgramBenchmark(),
         new SnapshotBenchmark(),
         new BusyReadersBenchmark(),

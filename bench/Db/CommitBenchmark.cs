@@ -96,7 +96,7 @@ internal sealed class CommitBenchmark(string name, string summary, params Commit
             Math.Round(Stopwatch.GetElapsedTime(start).TotalSeconds), "s", null, null, null, true);
     }
 
-    private static async Task<CommitWay> StartAsync(string way, ReplicaServers servers) => await CommitWay.StartAsync(
+    internal static async Task<CommitWay> StartAsync(string way, ReplicaServers servers) => await CommitWay.StartAsync(
         way.Replace(Released, "ccr-", StringComparison.Ordinal),
         servers.All[0].TcpConnectionString(DbAddresses.Names[0]),
         servers.All[1].TcpConnectionString(DbAddresses.Names[1]),

@@ -19,6 +19,10 @@ internal static class HandServices
         HandLog log = await HandLog.StartAsync(stock);
         ConcurrentDictionary<string, NpgsqlConnection> branches = [];
         app.MapPost("/{row:int}/{id}", async (int row, string id) => { branches[id] = await UpdateAsync(stock, row); });
+        app.MapPost("/locked/{row:int}/{id}", async (int row, string id) =>
+        {
+            branches[id] = await UpdateAsync(stock, row, locks: true);
+        });
         app.MapGet("/link", () =>
         {
             TcpListener listener = new(IPAddress.Loopback, 0);
@@ -49,20 +53,21 @@ internal static class HandServices
         }
     }
 
-    /// <summary>Connects to the service, and returns the caller's transaction.</summary>
-    public static async Task<Func<int, Task>> ConnectAsync(HttpClient http, Uri address, NpgsqlDataSource orders)
+    /// <summary>Connects to the service, and returns the caller's transaction for a row and a path.</summary>
+    public static async Task<Func<int, string, Task>> ConnectAsync(
+        HttpClient http, Uri address, NpgsqlDataSource orders)
     {
         HandLog log = await HandLog.StartAsync(orders);
         Socket socket = new(SocketType.Stream, ProtocolType.Tcp);
         await socket.ConnectAsync(IPAddress.Loopback, await http.GetFromJsonAsync<int>(new Uri(address, "link")));
         HandLink link = new(socket);
         _ = link.ReadAsync();
-        return async row =>
+        return async (row, path) =>
         {
             string id = Guid.NewGuid().ToString("N");
             await using NpgsqlConnection own = await UpdateAsync(orders, row);
             await link.AskAsync(Begin, id);
-            await Services.PostAsync(http, new Uri(address, $"{row}/{id}"));
+            await Services.PostAsync(http, new Uri(address, $"{path}/{id}"));
             await Task.WhenAll(ByHand.ExecuteAsync(own, $"PREPARE TRANSACTION '{id}'"), link.AskAsync(Prepare, id));
             await log.WriteAsync();
             await Task.WhenAll(ByHand.ExecuteAsync(own, $"COMMIT PREPARED '{id}'"), link.AskAsync(Commit, id));
@@ -70,11 +75,11 @@ internal static class HandServices
     }
 
     /// <summary>Returns the connection, with its transaction still open.</summary>
-    private static async Task<NpgsqlConnection> UpdateAsync(NpgsqlDataSource database, int row)
+    private static async Task<NpgsqlConnection> UpdateAsync(NpgsqlDataSource database, int row, bool locks = false)
     {
         NpgsqlConnection connection = await database.OpenConnectionAsync();
         await connection.BeginTransactionAsync();
-        await Work.UpdateAsync(connection, row);
+        await (locks ? Work.LockAndUpdateAsync(connection, row) : Work.UpdateAsync(connection, row));
         return connection;
     }
 }

@@ -4,7 +4,8 @@ namespace Ccr.CommitWays;
 
 /// <summary>
 /// A caller that updates orders, and a service that updates stock. The ways are "call" and "service", which commit
-/// separately, "ccr-call" and "ccr-service", and those of <see cref="HandServices"/>.
+/// separately, "ccr-call" and "ccr-service", and those of <see cref="HandServices"/>. In a turn named "hot" or
+/// "locked", all calls update one row.
 /// </summary>
 internal static class Services
 {
@@ -24,21 +25,24 @@ internal static class Services
         app.MapPost("/{row:int}", async (int row) => await (ccr is null
             ? ByHand.OneAsync(plain, row)
             : Work.UpdateAsync(await ccr.OpenAsync("stock"), row)));
+        app.MapPost("/locked/{row:int}", async (int row) =>
+            await Work.LockAndUpdateAsync(await ccr!.OpenAsync("stock"), row));
         await (way == "hand-service" ? HandServices.ServeAsync(app, plain) : Task.CompletedTask);
         await app.StartAsync();
         using HttpClient http = app.Services.GetRequiredService<IHttpClientFactory>().CreateClient();
-        Func<int, Task> transact = way == "hand-call" ? await HandServices.ConnectAsync(http, address, plain)
-            : ccr is null ? row => ByHand.OneAsync(plain, row, CallAsync) : RunAsync;
-        await Turns.ServeAsync(way, _ => transact);
+        Func<int, string, Task> transact = way == "hand-call" ? await HandServices.ConnectAsync(http, address, plain)
+            : ccr is null ? (row, path) => ByHand.OneAsync(plain, row, _ => CallAsync(path)) : RunAsync;
+        await Turns.ServeAsync(way, turn => row =>
+            transact(row, turn switch { "hot" => "0", "locked" => "locked/0", _ => $"{row}" }));
         await app.StopAsync();
 
-        Task RunAsync(int row) => ccr.RunAsync(async cancel =>
+        Task RunAsync(int row, string path) => ccr.RunAsync(async cancel =>
         {
             await Work.UpdateAsync(await ccr.OpenAsync("orders", cancel), row);
-            await CallAsync(row);
+            await CallAsync(path);
         });
 
-        Task CallAsync(int row) => PostAsync(http, new Uri(address, $"{row}"));
+        Task CallAsync(string path) => PostAsync(http, new Uri(address, path));
     }
 
     public static async Task PostAsync(HttpClient http, Uri address)

@@ -10,6 +10,15 @@ internal static class Work
         TransactionScopeOption.Required, new TransactionOptions { IsolationLevel = IsolationLevel.ReadCommitted },
         TransactionScopeAsyncFlowOption.Enabled);
 
+    /// <summary>Sends an advisory lock and the update together, so that no round trip prolongs the lock.</summary>
+    public static async Task LockAndUpdateAsync(DbConnection connection, int row)
+    {
+        await using DbCommand both = connection.CreateCommand();
+        both.CommandText = "SELECT pg_advisory_xact_lock(@id); UPDATE account SET v = v + 1 WHERE id = @id";
+        both.Parameters.Add(new Npgsql.NpgsqlParameter<int>("id", row));
+        _ = await both.ExecuteNonQueryAsync() == 1 ? 0 : throw new InvalidOperationException($"No row {row}.");
+    }
+
     public static async Task UpdateAsync(DbConnection connection, int row)
     {
         await using DbCommand update = connection.CreateCommand();
