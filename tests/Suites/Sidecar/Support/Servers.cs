@@ -25,6 +25,12 @@ public sealed class Servers : IAsyncLifetime
     public Task<SidecarProcess> ShopAsync() =>
         _shop ??= SidecarProcess.StartAsync("shop", Setting("orders"), Setting("stock"));
 
+    /// <summary>The committed rows of the ledger that begin with the prefix, in order.</summary>
+    public async Task<string[]> IdsAsync(string database, string prefix = "") =>
+        (await ServerOf(database).ScalarAsync(
+            $"SELECT string_agg(id, ',' ORDER BY id) FROM ledger WHERE starts_with(id, '{prefix}')", database))
+        .Split(',', StringSplitOptions.RemoveEmptyEntries);
+
     public async Task InitializeAsync()
     {
         (First, Second) = (await PostgreSqlCluster.StartNewAsync(), await PostgreSqlCluster.StartNewAsync());

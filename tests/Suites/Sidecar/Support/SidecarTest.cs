@@ -16,9 +16,6 @@ public abstract class SidecarTest(Servers servers) : IClassFixture<Servers>, IAs
 
     public virtual Task DisposeAsync() => Task.CompletedTask;
 
-    /// <summary>The committed rows of the ledger that begin with the prefix, in order.</summary>
-    protected async Task<string[]> IdsAsync(string database, string prefix = "") =>
-        (await servers.ServerOf(database).ScalarAsync(
-            $"SELECT string_agg(id, ',' ORDER BY id) FROM ledger WHERE starts_with(id, '{prefix}')", database))
-        .Split(',', StringSplitOptions.RemoveEmptyEntries);
+    /// <inheritdoc cref="Servers.IdsAsync"/>
+    protected Task<string[]> IdsAsync(string database, string prefix = "") => servers.IdsAsync(database, prefix);
 }

@@ -1,0 +1,72 @@
+namespace Ccr.Sidecar.Tests;
+
+/// <summary>The recipes that have to be generated or compiled, and the own transactions of their drivers.</summary>
+[Trait("Category", "Long")]
+public sealed class SlowRecipeTests(Servers servers) : ClientTest(servers)
+{
+    /// <summary>Debian's Node.js is too old for Prisma 7.</summary>
+    private const string Node = "nodejs-22/bin/node";
+
+    private const string Jdbc = "/usr/share/java/postgresql.jar";
+    private const string Go = "/usr/bin/go", LibPq = "/usr/share/gocode/src/github.com/lib/pq/conn.go";
+
+    private static string[] Java => [.. InTransaction, "java", "-cp", Jdbc];
+
+    [Fact]
+    [Needs($"{Node} npm")]
+    public async Task The_recipe_for_Prisma_commits_all_or_nothing()
+    {
+        await GeneratePrismaClientAsync();
+        await AssertAllOrNothingAsync(Prerequisites.Find(Node), "prisma/with-prisma.mjs");
+    }
+
+    [Fact]
+    [Needs($"{Node} npm")]
+    public async Task One_Prisma_client_keeps_concurrent_transactions_and_its_own_apart()
+    {
+        await GeneratePrismaClientAsync();
+        await RunAsync([Prerequisites.Find(Node), "prisma-transactions.mjs", Id]);
+        Assert.Equal([$"{Id}-0", $"{Id}-2", $"{Id}-4"], await IdsAsync("orders", Id));
+    }
+
+    [Fact]
+    [Needs($"javac {Jdbc}")]
+    public Task The_recipe_for_JDBC_commits_all_or_nothing() => AssertAllOrNothingAsync([.. Java, "WithJdbc.java"]);
+
+    [Fact]
+    [Needs($"javac {Jdbc}")]
+    public Task JDBC_works_without_autocommit_with_batches_and_a_fetch_size() =>
+        AssertKeepsOneRowAsync([.. Java, "JdbcTransactions.java"]);
+
+    [Fact]
+    [Needs($"{Go} {LibPq}")]
+    public async Task The_recipe_for_Go_commits_all_or_nothing() =>
+        await AssertAllOrNothingAsync([.. InTransaction, await BuildAsync("with_go.go")]);
+
+    [Fact]
+    [Needs($"{Go} {LibPq}")]
+    public async Task Go_commits_and_rolls_back_its_own_transactions() =>
+        await AssertKeepsOneRowAsync([.. InTransaction, await BuildAsync("go_transactions.go")]);
+
+    private async Task GeneratePrismaClientAsync()
+    {
+        await Folder.InstallNpmPackagesAsync("prisma");
+        TestCommand generate = Folder.Command(Prerequisites.Find(Node), "node_modules/.bin/prisma", "generate");
+
+        // Prisma would look for updates, and download a program that only migrations use.
+        generate.Environment["CHECKPOINT_DISABLE"] = "1";
+        generate.Environment["PRISMA_SCHEMA_ENGINE_BINARY"] = "/bin/true";
+        await (generate with { Directory = Folder.PathOf("prisma") }).RunAsync();
+    }
+
+    private async Task<string> BuildAsync(string source)
+    {
+        TestCommand build = Folder.Command(Go, "build", "-o", "program", source);
+        build.Environment["GO111MODULE"] = "off";
+        build.Environment["GOPATH"] = "/usr/share/gocode";
+        build.Environment["GOCACHE"] = Path.Combine(ThisBuild.Artifacts, "go-cache");
+        build.Environment["CGO_ENABLED"] = "0";
+        await build.RunAsync();
+        return Folder.PathOf("program");
+    }
+}

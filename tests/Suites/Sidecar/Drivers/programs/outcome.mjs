@@ -1,0 +1,20 @@
+// outcome.mjs OPTIONS: each run of the work prints its token, and reads "return" or "throw". The outcome comes last.
+import { createInterface } from 'node:readline';
+import { run } from './ccr.mjs';
+
+const input = createInterface({ input: process.stdin });
+const orders = input[Symbol.asyncIterator]();
+const thrown = new Error('The work has thrown.');
+
+async function work(token) {
+  console.log(token);
+  if ((await orders.next()).value === 'throw') throw thrown;
+  return 'result';
+}
+
+try {
+  console.log('committed', await run(work, JSON.parse(process.argv[2])));
+} catch (error) {
+  console.log(error.state, error.code ?? '-', error.cause === thrown ? 'thrown' : '-');
+}
+input.close();
