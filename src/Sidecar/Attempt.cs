@@ -45,6 +45,9 @@ internal sealed class Attempt : IDisposable
     /// <summary>The work must not commit. A service may still undo it alone.</summary>
     public void LeaveUnfinished(Exception why) => Interlocked.CompareExchange(ref _unfinished, why, null);
 
+    /// <summary>A server's error may quote the token, and Ccr logs errors.</summary>
+    public string WithoutToken(string text) => text.Replace(Token, "TOKEN", StringComparison.Ordinal);
+
     public void ThrowIfFailed() => Throw(_failure);
 
     public void ThrowUnlessComplete() => Throw(_failure ?? _unfinished);

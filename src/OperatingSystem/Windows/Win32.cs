@@ -110,6 +110,15 @@ internal static unsafe partial class Win32
 
     internal static SystemError Result(bool isDone) => isDone ? default : SystemError.Last;
 
+    [LibraryImport("kernel32")]
+    internal static partial nint GetStdHandle(int which);
+
+    [LibraryImport("kernel32")]
+    internal static partial int GetFileType(SafeFileHandle file);
+
+    [LibraryImport("kernel32")]
+    internal static partial int SetFilePointerEx(SafeFileHandle file, long offset, out long position, int from);
+
     [LibraryImport("kernel32", EntryPoint = "CreateFileW", SetLastError = true,
         StringMarshalling = StringMarshalling.Utf16)]
     private static partial SafeFileHandle CreateFile(

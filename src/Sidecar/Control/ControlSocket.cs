@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Transactions;
 using Ccr.Client;
 
 namespace Ccr.Sidecar;
@@ -20,9 +21,8 @@ internal sealed class ControlSocket(CcrRuntime ccr, OpenAttempts attempts, Contr
         FailedAttempt facts = FailedAttempt.Of(error);
         bool mayHaveCommitted = facts.IsOutcomeUnknown || facts.HasEffectOutside || facts.MayHaveLeftWrites;
         string text = error is OperationCanceledException ? "The sidecar is stopping."
-            : TransientErrors.CausesOf(error).OfType<TimeoutException>().FirstOrDefault() is { } timeout
-                && !error.Message.Contains(timeout.Message, StringComparison.Ordinal)
-                ? $"{error.Message} {timeout.Message}"
+            : error is TransactionAbortedException { InnerException: TimeoutException }
+                ? "The transaction has reached its timeout, and was rolled back."
             : TransientErrors.MessageOf(error);
         return new(mayHaveCommitted ? ControlReply.Unknown : ControlReply.Failed)
         {

@@ -6,6 +6,7 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Ccr.Os;
 using Ccr.Protocol;
 
 namespace Ccr.Sidecar;
@@ -76,7 +77,7 @@ internal static class RunCommand
     private static async Task<int> ConverseAsync(NetworkStream stream, string begin, string[] command)
     {
         using StreamReader replies = new(stream);
-        RepeatedInput input = new();
+        InputPosition input = new();
         (int code, bool hasAskedToCommit, string? id) = (0, false, null);
         try
         {
@@ -96,6 +97,7 @@ internal static class RunCommand
                         return End(Unknown, $"The outcome of {reply.Id} is unknown. {reply.Error}");
                 }
 
+                // Without its input, psql would succeed at doing nothing, and that would be reported as committed.
                 if (id is not null && !input.TryRewind())
                 {
                     return End(RolledBack, $"Rolled back after a conflict or a passing failure.{failure} It cannot run "

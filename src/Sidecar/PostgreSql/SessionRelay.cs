@@ -105,11 +105,9 @@ internal sealed class SessionRelay(Wire program, SessionMachine machine)
             machine.Break(e.Message);
         }
 
-        // The server may quote the token, and Ccr logs errors.
         (ServerError? last, machine.Error) = (machine.Error, null);
         Exception? error = last is null ? null : new PostgresException(
-            last.Message.Replace(attempt.Token, "TOKEN", StringComparison.Ordinal), last.Severity, last.Severity,
-            last.Code);
+            attempt.WithoutToken(last.Message), last.Severity, last.Severity, last.Code);
         if (!machine.IsBroken)
         {
             session.Remember(machine.Leftovers);

@@ -19,6 +19,7 @@ public sealed partial class LayoutTests
         ["src/Ccrctl", "src/Services/Manager", "src/Services/Location", "src/Services/Files", "src/Services/"],
         ["src/Runtime"],
         ["src/Hosting", "src/Node", "src/Etcd", "src/Wolverine", "src/Cap", "src/RabbitMq", "src/Testing"],
+        ["src/Sidecar"],
     ];
 
     /// <summary>A module imports only from those before it.</summary>

@@ -219,9 +219,8 @@ internal static class NpgsqlNames
         TraceOpening = Quiet.Method(Tracing, "EnablePhysicalOpenTracing", "Boolean").Since(10);
 
     /// <summary>Not among the rows, because only the sidecar needs this, and it ships its own Npgsql.</summary>
-    public static readonly LibraryUse Sidecar = new(
-        isGuarantee: true, "Lends a session's stream.", "The sidecar does not start.",
-        Connector, Status, InTransaction);
+    public static readonly LibraryUse Sidecar = new List<LibraryUse>().Guarantee(
+        "Lends a session's stream.", "The sidecar does not start.", Connector, Status, InTransaction);
 
     public static readonly NamedMember
         Stream = Sidecar.Field(Session, "_stream", "Stream"),
