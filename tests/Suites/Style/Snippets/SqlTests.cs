@@ -13,6 +13,7 @@ public sealed class SqlTests
         Assert.NotEmpty(pieces);
         await using PostgreSqlCluster cluster = await PostgreSqlCluster.StartNewAsync();
         await cluster.ExecuteAsync("CREATE ROLE program; CREATE ROLE manager");
+        await cluster.ExecuteAsync("CREATE TABLE accounts (id int PRIMARY KEY, balance int)");
         StringWriter setup = new();
         Terminal terminal = new(setup, setup, TextReader.Null, interactive: false);
         await CommandLine.RunAsync(["sql", "postgresql", "--user", "program", "--messages"], terminal, default);
