@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Ccr.Client;
 using Ccr.Http;
 using Microsoft.AspNetCore.Http;
 
@@ -38,7 +39,7 @@ internal sealed class CallRelay(IReadOnlyDictionary<string, string> services, Op
 
         using (response)
         {
-            await HttpMessages.RespondAsync(http, response!);
+            await HttpMessages.RespondAsync(http, response!, http.RequestAborted);
         }
     }
 
@@ -53,12 +54,17 @@ internal sealed class CallRelay(IReadOnlyDictionary<string, string> services, Op
     /// <summary>A call without the service's response fails the transaction, even if the program goes on.</summary>
     private async Task<HttpResponseMessage> CallAsync(HttpContext http, Attempt attempt)
     {
-        using CancellationTokenSource stop =
-            CancellationTokenSource.CreateLinkedTokenSource(attempt.Closing, http.RequestAborted);
+        using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted);
+        CancellationToken undone =
+            (TransactionContext.Current as TransactionContext.Root)?.Action.State.Undone ?? default;
+
+        // A service's rollback can overtake its error response, which the program should still get.
+        using CancellationTokenRegistration closing = attempt.Closing.Register(
+            () => stop.CancelAfter(undone.IsCancellationRequested ? ClientLimits.AnswerPatience : TimeSpan.Zero));
         try
         {
             (Service service, Uri address) = TargetOf(http.Request);
-            byte[] body = await HttpMessages.ReadBodyAsync(http).WaitAsync(stop.Token);
+            byte[] body = await HttpMessages.ReadBodyAsync(http, stop.Token);
 
             // The program's HTTP client may repeat a request by itself, and nothing marks the copy.
             if (!HttpMessages.IsRead(http.Request) && !attempt.TryAddRequest(
@@ -82,7 +88,8 @@ internal sealed class CallRelay(IReadOnlyDictionary<string, string> services, Op
         }
         catch (OperationCanceledException e) when (stop.IsCancellationRequested)
         {
-            throw attempt.Fail(new InvalidOperationException("The program has not waited for the end of a call.", e));
+            throw attempt.Fail(new InvalidOperationException(
+                "The transaction has ended during a call, or the program has not waited for the response.", e));
         }
         catch (Exception e)
         {

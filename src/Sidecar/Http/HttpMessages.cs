@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Collections.Frozen;
 using System.Net.Http.Headers;
 using System.Text;
@@ -11,6 +12,8 @@ namespace Ccr.Sidecar;
 internal static class HttpMessages
 {
     public const string TokenHeader = "ccr-transaction";
+
+    private static readonly Task<byte[]> NoBody = Task.FromResult<byte[]>([]);
 
     private static readonly FrozenSet<string> OfOneHop = FrozenSet.Create(
         StringComparer.OrdinalIgnoreCase,
@@ -42,38 +45,14 @@ internal static class HttpMessages
             ? "The sidecar does not support WebSockets and other upgrades."
         : null;
 
-    /// <exception cref="BadHttpRequestException">The body is too large.</exception>
-    public static async Task<byte[]> ReadBodyAsync(HttpContext http)
-    {
-        if (http.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: false })
-        {
-            return [];
-        }
+    public static bool HasBody(HttpContext http) =>
+        http.Features.Get<IHttpRequestBodyDetectionFeature>() is not { CanHaveBody: false };
 
-        using MemoryStream body = new();
-        for (bool isComplete = false; !isComplete;)
-        {
-            if (Math.Max(body.Length, http.Request.ContentLength ?? 0) > SidecarLimits.BodyBytes)
-            {
-                break;
-            }
-
-            System.IO.Pipelines.ReadResult read = await http.Request.BodyReader.ReadAsync(http.RequestAborted);
-            foreach (ReadOnlyMemory<byte> piece in read.Buffer)
-            {
-                body.Write(piece.Span);
-            }
-
-            http.Request.BodyReader.AdvanceTo(read.Buffer.End);
-            isComplete = read.IsCompleted;
-        }
-
-        return Math.Max(body.Length, http.Request.ContentLength ?? 0) <= SidecarLimits.BodyBytes
-            ? body.ToArray()
-            : throw new BadHttpRequestException(
-                $"A body may have {SidecarLimits.BodyBytes >> 20} MiB in a transaction.",
-                StatusCodes.Status413PayloadTooLarge);
-    }
+    /// <exception cref="InvalidOperationException">The body is too large.</exception>
+    public static Task<byte[]> ReadBodyAsync(HttpContext http, CancellationToken cancellation) =>
+        http.Request.ContentLength > SidecarLimits.BodyBytes ? throw TooLarge()
+        : HasBody(http) ? ReadAsync(http.Request.Body, cancellation)
+        : NoBody;
 
     /// <summary>
     /// The request always has content. HttpClient repeats a request without content if its connection closes before the
@@ -98,7 +77,15 @@ internal static class HttpMessages
         HttpResponseMessage response = await client.SendAsync(request, cancellation);
         try
         {
-            await response.Content.LoadIntoBufferAsync(SidecarLimits.BodyBytes, cancellation);
+            // LoadIntoBufferAsync would report the limit as a lost response, which is retried.
+            using HttpContent sent = response.Content;
+            response.Content =
+                new ByteArrayContent(await ReadAsync(await sent.ReadAsStreamAsync(cancellation), cancellation));
+            foreach ((string name, HeaderStringValues values) in sent.Headers.NonValidated)
+            {
+                response.Content.Headers.TryAddWithoutValidation(name, values);
+            }
+
             return response;
         }
         catch
@@ -108,14 +95,20 @@ internal static class HttpMessages
         }
     }
 
-    public static async Task RespondAsync(HttpContext http, HttpResponseMessage response)
+    public static async Task RespondAsync(
+        HttpContext http, HttpResponseMessage response, CancellationToken cancellation)
     {
         http.Response.StatusCode = (int)response.StatusCode;
         CopyHeaders(response.Headers, http.Response);
         CopyHeaders(response.Content.Headers, http.Response);
         if (http.Response.StatusCode is not (204 or 205 or 304) && !HttpMethods.IsHead(http.Request.Method))
         {
-            await response.Content.CopyToAsync(http.Response.Body, http.RequestAborted);
+            if (response.Content.Headers.ContentLength is null)
+            {
+                await http.Response.Body.FlushAsync(cancellation); // a stream's first piece may come much later
+            }
+
+            await response.Content.CopyToAsync(http.Response.Body, cancellation);
         }
     }
 
@@ -130,6 +123,21 @@ internal static class HttpMessages
 
     public static HttpRequestException ErrorOf(HttpResponseMessage response, string from) =>
         new($"{from} responded with {(int)response.StatusCode}.", null, response.StatusCode);
+
+    private static async Task<byte[]> ReadAsync(Stream from, CancellationToken cancellation)
+    {
+        using MemoryStream body = new();
+        using IMemoryOwner<byte> piece = MemoryPool<byte>.Shared.Rent(16 << 10);
+        while (await from.ReadAsync(piece.Memory, cancellation) is > 0 and int count)
+        {
+            body.Write(body.Length + count <= SidecarLimits.BodyBytes ? piece.Memory.Span[..count] : throw TooLarge());
+        }
+
+        return body.ToArray();
+    }
+
+    private static InvalidOperationException TooLarge() =>
+        new($"An HTTP body may have {SidecarLimits.BodyBytes >> 20} MiB in a transaction.");
 
     private static bool IsPassed(string header) =>
         !OfOneHop.Contains(header) && !header.StartsWith("ccr-", StringComparison.OrdinalIgnoreCase)

@@ -1,3 +1,6 @@
+using System.IO.Pipelines;
+using System.Net;
+using System.Text.RegularExpressions;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Microsoft.AspNetCore.Http;
@@ -9,7 +12,7 @@ namespace Ccr.Sidecar;
 /// <summary>
 /// Passes the service's requests to the program. A request in a transaction gets a token, which ends with its response.
 /// </summary>
-internal sealed class ServingRelay(CcrRuntime ccr, OpenAttempts attempts, Uri program) : IDisposable
+internal sealed partial class ServingRelay(CcrRuntime ccr, OpenAttempts attempts, Uri program) : IDisposable
 {
     private static readonly UriCreationOptions Unchanged =
         new() { DangerousDisablePathAndQueryCanonicalization = true };
@@ -20,7 +23,7 @@ internal sealed class ServingRelay(CcrRuntime ccr, OpenAttempts attempts, Uri pr
     /// <summary>The path and the query as they were sent, if that is safe to append to another address.</summary>
     public static string TargetOf(HttpRequest request) =>
         request.HttpContext.Features.Get<IHttpRequestFeature>()?.RawTarget is ['/', ..] raw
-        && !raw.Contains("/.", StringComparison.Ordinal) && !raw.Contains("/%2e", StringComparison.OrdinalIgnoreCase)
+        && !DotSegment().IsMatch(raw)
             ? raw
             : request.GetEncodedPathAndQuery() is ['/', ..] resolved ? resolved : "/";
 
@@ -35,36 +38,43 @@ internal sealed class ServingRelay(CcrRuntime ccr, OpenAttempts attempts, Uri pr
             return;
         }
 
+        // A rollback cancels RequestAborted. Without a response, the caller would retry whatever the reason.
+        bool joins = CcrAmbient.Branch is not null;
         try
         {
-            using HttpResponseMessage response =
-                CcrAmbient.Branch is null ? await PassAsync(http) : await JoinAsync(http);
-            await HttpMessages.RespondAsync(http, response);
+            using HttpResponseMessage response = joins ? await JoinAsync(http) : await PassAsync(http);
+            await HttpMessages.RespondAsync(http, response, joins ? CancellationToken.None : http.RequestAborted);
         }
-        catch (Exception e) when (!http.Response.HasStarted && !http.RequestAborted.IsCancellationRequested)
+        catch (Exception e) when (!http.Response.HasStarted)
         {
             http.Response.Clear();
             await HttpMessages.RespondAsync(
                 http,
-                e is HttpRequestException ? StatusCodes.Status502BadGateway : StatusCodes.Status500InternalServerError,
+                IsLoss(e) ? StatusCodes.Status502BadGateway : StatusCodes.Status500InternalServerError,
                 TransientErrors.MessageOf(e));
+        }
+        catch (Exception e) when (!joins && (IsLoss(e) || e is OperationCanceledException))
+        {
+            http.Abort(); // the part that was sent must not look complete
         }
     }
 
     public void Dispose() => _client.Dispose();
 
-    private async Task<HttpResponseMessage> PassAsync(HttpContext http)
-    {
-        bool hasBody = http.Features.Get<IHttpRequestBodyDetectionFeature>() is not { CanHaveBody: false };
-        return await _client.SendAsync(
-            RequestOf(http, hasBody ? new StreamContent(http.Request.Body) : new ByteArrayContent([])),
-            http.RequestAborted);
-    }
+    private static bool IsLoss(Exception error) => error is HttpRequestException or IOException;
+
+    [GeneratedRegex(@"^[^?]*/(\.|%2[eE]){1,2}([/?]|$)")]
+    private static partial Regex DotSegment();
+
+    private Task<HttpResponseMessage> PassAsync(HttpContext http) => _client.SendAsync(
+        RequestOf(
+            http, HttpMessages.HasBody(http) ? new PassedBody(http.Request.BodyReader) : new ByteArrayContent([])),
+        http.RequestAborted);
 
     private async Task<HttpResponseMessage> JoinAsync(HttpContext http)
     {
         using HttpRequestMessage request =
-            RequestOf(http, new ByteArrayContent(await HttpMessages.ReadBodyAsync(http)));
+            RequestOf(http, new ByteArrayContent(await HttpMessages.ReadBodyAsync(http, http.RequestAborted)));
         HttpResponseMessage? response = null;
         try
         {
@@ -92,8 +102,19 @@ internal sealed class ServingRelay(CcrRuntime ccr, OpenAttempts attempts, Uri pr
 
         async Task WorkAsync(CancellationToken cancellation)
         {
-            (Attempt attempt, response) = await attempts.RunAsync(one => SendAsync(request, one, cancellation));
-            Judge(response, attempt, HttpMessages.IsRead(http.Request));
+            try
+            {
+                (Attempt attempt, response) = await attempts.RunAsync(one => SendAsync(request, one, cancellation));
+                Judge(response, attempt, HttpMessages.IsRead(http.Request));
+            }
+            catch (Exception e) when (e is not (RequestRejectedException or OperationCanceledException))
+            {
+                // The first reason counts. After a further call, the savepoint reports only that it cannot be undone.
+                RefusalCode code = TransientErrors.IsConflict(e) ? RefusalCode.Deadlock : RefusalCode.Resource;
+                TransactionContext.Entered!.ForbidCommit(
+                    new(code, $"A request to {ccr.Setup.Settings.ServeAs} failed: {TransientErrors.MessageOf(e)}"), e);
+                throw;
+            }
         }
     }
 
@@ -105,7 +126,7 @@ internal sealed class ServingRelay(CcrRuntime ccr, OpenAttempts attempts, Uri pr
         {
             return await HttpMessages.SendAsync(_client, request, cancellation);
         }
-        catch (HttpRequestException e) when (e.HttpRequestError != HttpRequestError.ConfigurationLimitExceeded)
+        catch (Exception e) when (IsLoss(e))
         {
             // The program has died or is restarting. The caller retries in a new transaction, as for any lost service.
             TransientErrors.Mark(e);
@@ -152,4 +173,21 @@ internal sealed class ServingRelay(CcrRuntime ccr, OpenAttempts attempts, Uri pr
     }
 
     private sealed class RequestRejectedException : Exception;
+
+    /// <summary>Sends each piece of a body at once. StreamContent would leave it in HttpClient's buffer.</summary>
+    private sealed class PassedBody(PipeReader body) : HttpContent
+    {
+        protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) =>
+            SerializeToStreamAsync(stream, context, CancellationToken.None);
+
+        protected override Task SerializeToStreamAsync(
+            Stream stream, TransportContext? context, CancellationToken cancellationToken) =>
+            body.CopyToAsync(PipeWriter.Create(stream), cancellationToken);
+
+        protected override bool TryComputeLength(out long length)
+        {
+            length = 0;
+            return false;
+        }
+    }
 }
