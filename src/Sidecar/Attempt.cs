@@ -13,6 +13,9 @@ internal sealed class Attempt : IDisposable
     public const string NotOpen =
         "No open transaction has this token. Connect in each transaction, and do not keep the connection.";
 
+    private const string TokenPrefix = "ccr_";
+    private const int TokenDigits = 32;
+
     private readonly ExecutionContext _transaction = ExecutionContext.Capture()!;
     private readonly CancellationTokenSource _closing = new();
     private readonly TaskCompletionSource _unused = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -23,7 +26,7 @@ internal sealed class Attempt : IDisposable
     private int _users;
     private bool _isClosed;
 
-    public string Token { get; } = "ccr_" + RandomNumberGenerator.GetHexString(32, lowercase: true);
+    public string Token { get; } = TokenPrefix + RandomNumberGenerator.GetHexString(TokenDigits, lowercase: true);
 
     public bool IsUsed { get; private set; }
 
@@ -35,6 +38,10 @@ internal sealed class Attempt : IDisposable
 
     /// <summary>The reason to report if the program gives up.</summary>
     public Exception? Cause => _failure ?? LastError;
+
+    /// <summary>True if the text has the form of a token, of any sidecar.</summary>
+    public static bool IsToken(string? text) =>
+        text?.Length == TokenPrefix.Length + TokenDigits && text.StartsWith(TokenPrefix, StringComparison.Ordinal);
 
     /// <summary>The transaction must roll back, whatever the program answers.</summary>
     public Exception Fail(Exception why) => Interlocked.CompareExchange(ref _failure, why, null) ?? why;

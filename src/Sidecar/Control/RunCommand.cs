@@ -66,8 +66,8 @@ internal static class RunCommand
         }
         catch (Exception e) when (e is SocketException or ArgumentException)
         {
-            string cause = !Path.Exists(path) ? "There is no such file." : e.Message;
-            return End(Unreachable, $"No sidecar answers at '{path}'. {cause} Set CCR_SOCKET or --socket.");
+            string cause = !Path.Exists(path) ? "no such file" : e.Message;
+            return End(Unreachable, $"No sidecar answers at '{path}' ({cause}). Start it, or set CCR_SOCKET.");
         }
 
         await using NetworkStream stream = new(control);

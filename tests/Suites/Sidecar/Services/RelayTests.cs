@@ -117,6 +117,18 @@ public sealed class RelayTests(Chain chain, ITestOutputHelper output) : ChainTes
     }
 
     [Fact]
+    public async Task A_write_with_a_token_that_bypasses_the_callers_sidecar_is_not_executed()
+    {
+        Billing.Handler = (_, _) => Task.CompletedTask;
+
+        await InOrOutsideAsync(isInTransaction: true, async work => Assert.Contains(
+            "Sidecar:Calls", (await (Outside with { Token = work.Token }).SendAsync("POST", "billing/charge")).Text,
+            StringComparison.Ordinal));
+
+        Assert.Empty(Billing.Requests);
+    }
+
+    [Fact]
     public async Task Outside_a_transaction_both_bodies_are_streamed()
     {
         Billing.Handler = async (_, http) =>
