@@ -9,7 +9,7 @@ programs=(src/Services/Manager src/Services/Location src/Services/Files src/Node
 usage() {
   cat <<'TEXT'
 ./ccr pack DIR [PART]...   makes these parts in DIR; without a PART: nuget deb linux-x64 linux-arm64 win-x64
-  nuget                    the libraries, their symbols, and the tools ccrctl and ccr-node
+  nuget                    the libraries, their symbols, and the tools ccrctl, ccr-node and ccr-sidecar
   src/FOLDER               the NuGet package of this project alone
   deb                      a Debian package with a node's three services, for this machine's processor
   linux-x64, linux-arm64   a tar of all programs, which need no .NET where they run
@@ -41,6 +41,9 @@ publish() {
   [ ! -d "$folder" ] || return 0
   find "${programs[@]}" -name '*.csproj' | build publish -r "$1" --self-contained -m:1 "-p:PublishDir=$folder/" \
     -p:DisableTransitiveFrameworkReferenceDownloads=true
+  # ASP.NET Core has later versions of some libraries of the node's programs. A publish would compare only file times.
+  find src/Sidecar -name '*.csproj' | build publish -r "$1" --self-contained -m:1 "-p:PublishDir=$folder-sidecar/"
+  cp -af "$folder-sidecar/." "$folder"
   rm -rf "$artifacts"/bin/*/"release_$1" "$folder"/*.xml
   rm -f "$folder/libcoreclrtraceptprovider.so" # optional, and linked with an LTTng that no distribution has any more
   [ "$1" = linux-x64 ] || rm -rf "$folder/jacket"
@@ -82,7 +85,7 @@ debian() {
   publish "$runtime"
   mkdir -p "$tree"/{DEBIAN,usr/bin,usr/lib/systemd/system,usr/share/ccr}
   cp -al "$stage/$runtime" "$tree/usr/lib/ccr"
-  ln -s ../lib/ccr/{ccrctl,ccr-node} "$tree/usr/bin"
+  ln -s ../lib/ccr/{ccrctl,ccr-node,ccr-sidecar} "$tree/usr/bin"
   cp deploy/ccr-*.service "$tree/usr/lib/systemd/system"
   cp deploy/debian/node.json "$tree/usr/share/ccr"
   documents "$tree/usr/share/doc/ccr" "$runtime"

@@ -10,7 +10,7 @@ out=${CCR_ARTIFACTS:-$PWD/artifacts}/images
 mkdir -p "$out" && exec 9>"$out/lock" && flock 9
 dotnet=$(dirname "$(realpath "$(command -v dotnet)")")
 libraries=/usr/lib/$(uname -m)-linux-gnu
-sdk=mcr.microsoft.com/dotnet/sdk:10.0 runtime=mcr.microsoft.com/dotnet/runtime:10.0
+sdk=mcr.microsoft.com/dotnet/sdk:10.0 runtime=mcr.microsoft.com/dotnet/aspnet:10.0
 aspnet=mcr.microsoft.com/dotnet/aspnet:10.0-noble-chiseled
 
 # Buildah's mounts and the compiler's server end with each call.
@@ -52,7 +52,7 @@ make_sdk() {
     'ENV NUGET_CERT_REVOCATION_MODE=offline'
 }
 
-# Like the public images, they lack Kerberos. The one for ASP.NET Core has no shell.
+# Like the public images, they lack Kerberos. The chiseled one has no shell.
 make_runtimes() {
   new_root && take "$libraries"/lib{ssl.so.3,stdc++.so.6,dl.so.2,pthread.so.0,rt.so.1}
   mkdir -p "$root/usr/share/dotnet" && cp -r "$dotnet"/{dotnet,host,shared} "$root/usr/share/dotnet"

@@ -106,6 +106,7 @@ public sealed class OperatorTests(ShopCluster cluster, ITestOutputHelper output)
     [Needs("podman")]
     [InlineData("ccr", "ccrctl --version", "0.")]
     [InlineData("ccr", "ccr-node --node tokyo --data /var/lib/ccr/data --check-config", "tokyo")]
+    [InlineData("ccr", "ccr-sidecar --help", "Ccr:Application")]
     [InlineData("ccr-shop", "", "ConnectionStrings")]
     public async Task Podman_runs_the_images_without_root(string image, string command, string printed)
     {
@@ -123,6 +124,7 @@ public sealed class OperatorTests(ShopCluster cluster, ITestOutputHelper output)
     [Theory]
     [InlineData("monitoring", "kind: PrometheusRule")]
     [InlineData("cert-manager", "kind: Certificate")]
+    [InlineData("sidecar", "restartPolicy: Always")]
     public async Task The_optional_parts_extend_the_shop(string part, string added)
     {
         await Cluster.LoadAsync();

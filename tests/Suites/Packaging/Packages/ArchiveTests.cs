@@ -6,7 +6,8 @@ namespace Ccr.Packages;
 [Trait("Category", "Long")]
 public sealed class ArchiveTests : IDisposable
 {
-    private static readonly string[] Commands = ["ccr-manager", "ccr-location", "ccr-files", "ccr-node", "ccrctl"];
+    private static readonly string[] Commands =
+        ["ccr-manager", "ccr-location", "ccr-files", "ccr-node", "ccr-sidecar", "ccrctl"];
 
     private readonly Newcomer _user = new();
 
@@ -40,6 +41,24 @@ public sealed class ArchiveTests : IDisposable
         }
 
         Assert.Equal(runtime == "linux-x64", File.Exists(Path.Combine(folder, "jacket", "jacket-run")));
-        Assert.Matches("npgsql/.*\n  PostgreSQL", await File.ReadAllTextAsync($"{folder}/doc/THIRD-PARTY-NOTICES"));
+        string notices = await File.ReadAllTextAsync($"{folder}/doc/THIRD-PARTY-NOTICES");
+        Assert.Matches("npgsql/.*\n  PostgreSQL", notices);
+        Assert.Matches($"==== microsoft.aspnetcore.app.runtime.{runtime}/.*/THIRD-PARTY-NOTICES", notices);
+    }
+
+    [Fact]
+    public async Task The_sidecar_and_a_node_commit_from_the_same_folder()
+    {
+        string archive = $"{await Checkout.PackAsync(Checkout.Programs)}/ccr-{Checkout.Version}-linux-x64.tar.gz";
+        await _user.In("ccr").RunAsync($"tar -xf '{archive}' --strip-components 1");
+
+        await SidecarScript.CommitAsync(_user.In(), "ccr/ccr-sidecar");
+        await _user.In().RunAsync("""
+            ccr/ccr-node --node tokyo --data tokyo >node.log &
+            soon grep 'ccrctl --data .* status' node.log
+            ccr/ccrctl --data tokyo run 'tokyo.files:alice write 100'
+            """);
+
+        Assert.Equal("100\n", await File.ReadAllTextAsync(Path.Combine(_user.Home, "tokyo", "files", "alice")));
     }
 }

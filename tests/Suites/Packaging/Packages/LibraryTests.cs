@@ -101,6 +101,15 @@ public sealed class LibraryTests : IDisposable
         Assert.Equal("101\n", await File.ReadAllTextAsync(Path.Combine(_user.Home, "tokyo", "files", "alice")));
     }
 
+    [Fact]
+    public async Task A_script_commits_through_the_tool_ccr_sidecar()
+    {
+        await InstallToolsAsync();
+        await _user.In().RunAsync($"dotnet tool install --global ccr-sidecar --version {Checkout.Version}");
+
+        await SidecarScript.CommitAsync(_user.In(), "tools/ccr-sidecar");
+    }
+
     private async Task InstallToolsAsync() => await _user.In().RunAsync($"""
         dotnet nuget add source '{await Checkout.PackAsync("nuget")}'
         {Manual.Commands(Manual.Start, "dotnet tool install")}
