@@ -3,6 +3,7 @@ using Ccr.Bench.Ber;
 using Ccr.Bench.Db;
 using Ccr.Bench.Growth;
 using Ccr.Bench.Http;
+using Ccr.Bench.Languages;
 using Ccr.Bench.Load;
 using Ccr.Bench.Log;
 using Ccr.Bench.Messages;
@@ -65,6 +66,7 @@ internal static class Registry
         new HotRowBenchmark(),
         new StoreSwitchoverBenchmark(),
         new RestartsBenchmark(),
+        new LanguagesBenchmark(),
         new OutboxBenchmark(),
         new BacklogBenchmark(),
         new TroubleBenchmark(),

@@ -8,6 +8,10 @@ if (way.EndsWith("call", StringComparison.Ordinal) || way.EndsWith("service", St
 {
     await Services.RunAsync(way, orders, stock, new Uri(args[3]));
 }
+else if (way == "web")
+{
+    await WebShop.RunAsync(orders, stock, new Uri(args[3]), address: args[4]);
+}
 else if (way.StartsWith("ccr", StringComparison.Ordinal))
 {
     string name = $"{way}{Environment.ProcessId}";
