@@ -84,6 +84,13 @@ internal sealed class CallRelay(IReadOnlyDictionary<string, string> services, Op
                 attempt.LastError = HttpMessages.ErrorOf(response, $"The service {service.Name}");
             }
 
+            // The response can overtake the managers' reason, which decides whether the first caller retries.
+            if ((int)response.StatusCode >= StatusCodes.Status500InternalServerError && CcrAmbient.Branch is { } branch)
+            {
+                await Task.Delay(ClientLimits.AnswerPatience, branch.Stopped)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
             return response;
         }
         catch (OperationCanceledException e) when (stop.IsCancellationRequested)

@@ -263,23 +263,31 @@ public sealed class ResponseTests(Chain chain, ITestOutputHelper output) : Chain
     }
 
     [Theory]
+    [Trait("Category", "Long")]
     [InlineData("depot")]
     [InlineData("billing")]
     public async Task A_conflict_in_a_chain_is_retried_by_the_first_caller(string place)
     {
-        Billing.Handler = async (work, _) =>
+        Func<Work, HttpContext, Task> charge = async (work, _) =>
         {
             await work.InsertAsync("charge");
             await work.CallAsync("depot/parcel");
             await work.ScalarAsync((place, Billing.Requests.Count) == ("billing", 1) ? Conflict : "SELECT 1");
         };
-        Depot.Handler = (work, _) =>
+        Func<Work, HttpContext, Task> parcel = (work, _) =>
             (place, Depot.Requests.Count) == ("depot", 1) ? work.ScalarAsync(Conflict) : work.InsertAsync("parcel");
 
-        (await OrderAsync(Shop, work => work.CallAsync("billing/charge"))).AssertCommitted(attempts: 2);
+        // The error response and the managers' reason race, so one round would rarely show a lost reason.
+        for (int round = 0; round < 8; round++)
+        {
+            await InitializeAsync();
+            (Billing.Handler, Depot.Handler) = (charge, parcel);
 
-        await AssertRowsAsync(Shop, "order", "charge");
-        Assert.Equal("parcel", await Depot.RowsAsync());
+            (await OrderAsync(Shop, work => work.CallAsync("billing/charge"))).AssertCommitted(attempts: 2);
+
+            await AssertRowsAsync(Shop, "order", "charge");
+            Assert.Equal("parcel", await Depot.RowsAsync());
+        }
     }
 
     private static Func<Work, HttpContext, Task> InsertAndRespond(Func<string, int> statusOf) => async (work, http) =>
