@@ -14,7 +14,7 @@ class Depot(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
 
     @cached_property
-    def stock(self) -> psycopg.Connection:
+    def stock(self) -> "psycopg.Connection[tuple[object, ...]]":
         """The baseline's connection. It lasts as long as the caller's."""
         return psycopg.connect(STOCK, autocommit=True)
 

@@ -54,7 +54,7 @@ internal sealed partial class StoreConnection
         if (!write.IsPlain || _losesStatements || _session is not { IsDirect: true, Before: "" }
             || sql.PlainWrite is not { } text)
         {
-            return Execute(Wrap(sql.Write(write), mayKeep: true), row => 0, cancel, write.State).Count > 0;
+            return Execute(Wrap(sql.Write(write), mayKeep: true), row => 0, write.State, cancel).Count > 0;
         }
 
         bool isFirst = _preparedWrite is null;

@@ -56,7 +56,7 @@ internal sealed partial class StoreConnection(StoreDatabases databases, bool isH
     private List<T> Use<T>(
         Func<StoreSession, string> text, Func<DbDataReader, T> read, CancellationToken cancel, string? state = null,
         bool mayKeep = true) =>
-        Use(() => Execute(Wrap(text(_session!), mayKeep), read, cancel, state), mayRetry: true, cancel);
+        Use(() => Execute(Wrap(text(_session!), mayKeep), read, state, cancel), mayRetry: true, cancel);
 
     private T Use<T>(Func<T> run, bool mayRetry, CancellationToken cancel)
     {
@@ -88,7 +88,7 @@ internal sealed partial class StoreConnection(StoreDatabases databases, bool isH
         }
     }
 
-    private List<T> Execute<T>(string text, Func<DbDataReader, T> read, CancellationToken cancel, string? state)
+    private List<T> Execute<T>(string text, Func<DbDataReader, T> read, string? state, CancellationToken cancel)
     {
         using DbCommand command =
             Sql.CommandOf(_connection!, text, state is null ? [] : [new(StoreSql.StateParameter, state)]);
