@@ -85,7 +85,8 @@ internal sealed class CallRelay(IReadOnlyDictionary<string, string> services, Op
             }
 
             // The response can overtake the managers' reason, which decides whether the first caller retries.
-            if ((int)response.StatusCode >= StatusCodes.Status500InternalServerError && CcrAmbient.Branch is { } branch)
+            if ((int)response.StatusCode >= StatusCodes.Status500InternalServerError
+                && TransactionContext.Request?.Branch is { } branch)
             {
                 await Task.Delay(ClientLimits.AnswerPatience, branch.Stopped)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

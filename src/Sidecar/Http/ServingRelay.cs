@@ -38,7 +38,7 @@ internal sealed partial class ServingRelay(CcrRuntime ccr, OpenAttempts attempts
             return;
         }
 
-        bool joins = CcrAmbient.Branch is not null;
+        bool joins = TransactionContext.Request is not null;
         if (!joins && !HttpMessages.IsRead(http.Request)
             && Attempt.IsToken(http.Request.Headers[HttpMessages.TokenHeader]))
         {

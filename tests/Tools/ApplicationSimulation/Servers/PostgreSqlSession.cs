@@ -135,7 +135,7 @@ internal sealed class PostgreSqlSession(Server server) : Session(server)
     private TimeSpan? TimeSetting(string name) =>
         Setting(name) is string { Length: > 1 } limit ? Values.Interval(limit) : null;
 
-    private Action<PostgreSqlSession>? CompileAction(Tokens tokens)
+    private static Action<PostgreSqlSession>? CompileAction(Tokens tokens)
     {
         string first = tokens.Current.Text;
         if (tokens.Take("prepare", "transaction") || tokens.Take(first, "prepared"))
