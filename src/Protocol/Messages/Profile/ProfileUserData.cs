@@ -19,7 +19,8 @@ public static class ProfileUserData
         /// <summary>User data with one value of this profile.</summary>
         public static UserData Of(ProfileData value)
         {
-            using ScratchWriter writer = new(value);
+            BerWriter writer = new();
+            value.Write(writer);
             return new UserData(new External(DataContext, ExternalEncoding.SingleAsn1Type, writer.Written));
         }
     }

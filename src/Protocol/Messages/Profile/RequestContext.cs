@@ -42,7 +42,8 @@ public sealed record RequestContext(AtomicActionId Action, BranchId Branch, stri
     /// <summary>Serializes the context as one BER value.</summary>
     public byte[] ToOctets()
     {
-        using ScratchWriter writer = new(this);
+        BerWriter writer = new();
+        Write(writer);
         return writer.Written.ToArray();
     }
 
@@ -56,7 +57,8 @@ public sealed record RequestContext(AtomicActionId Action, BranchId Branch, stri
     /// <summary>Serializes the context for the header: a version, and the bytes in base64url.</summary>
     public string ToText()
     {
-        using ScratchWriter writer = new(this);
+        BerWriter writer = new();
+        Write(writer);
         int length = Version.Length + Base64Url.GetEncodedLength(writer.Written.Length);
         return string.Create(length, writer.Written, static (text, octets) =>
         {

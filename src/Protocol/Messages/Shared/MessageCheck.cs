@@ -17,7 +17,8 @@ public static class MessageCheck
     /// <summary>Returns null if the receiver can decode the message, or else a refusal that names the limit.</summary>
     public static Refusal? Of(IBerMessage message, MessageDecoder decode)
     {
-        using ScratchWriter writer = new(message);
+        BerWriter writer = new();
+        message.Write(writer);
         string? limit = decode(writer.Written, out BerStatus status) is null ? status.Limit ?? status.ToString()
             : writer.Written.Length > Limits.FrameOctetsMax
                 ? $"A message can have at most {Limits.FrameOctetsMax} bytes, not {writer.Written.Length}."
