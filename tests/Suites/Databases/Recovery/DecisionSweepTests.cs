@@ -27,7 +27,7 @@ public sealed class DecisionSweepTests
 
         await using (DatabaseSet databases = new(parts, Path.Combine(folder, "nobody.sock")))
         {
-            await databases.ServeAsync(orders, new FakeDatabase { Decisions = decisions }, 1);
+            await ServeAsync(databases, orders, new FakeDatabase { Decisions = decisions });
             Exception? why = await Record.ExceptionAsync(
                 () => new ManagerCleanup(databases, parts).SweepAsync(CancellationToken.None));
             Assert.Equal(isOneMissing, why?.Message.Contains("remove stock --gone", StringComparison.Ordinal) ?? false);
@@ -81,13 +81,17 @@ public sealed class DecisionSweepTests
         await using (DatabaseSet databases = new(parts, Path.Combine(folder, "nobody.sock")))
         {
             DatabaseDefinition definition = new("orders", "postgresql", "", "", "");
-            await databases.ServeAsync(definition, new FakeDatabase { Decisions = decisions }, 1);
-            await databases.ServeAsync(definition with { Name = "stock" }, stock, 1, stock.Identity);
+            await ServeAsync(databases, definition, new FakeDatabase { Decisions = decisions });
+            await ServeAsync(databases, definition with { Name = "stock" }, stock);
             await test(databases, parts, stock);
         }
 
         Directory.Delete(folder, recursive: true);
     }
+
+    /// <summary>A sweep deletes nothing if the worker learns a database's identity during it.</summary>
+    private static Task<DatabaseServer> ServeAsync(DatabaseSet set, DatabaseDefinition definition, FakeDatabase fake) =>
+        set.ServeAsync(definition, fake, 1, fake.Identity);
 
     private sealed class Decisions : IDecisions
     {
