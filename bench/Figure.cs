@@ -17,4 +17,19 @@ internal sealed record Figure(
     [property: JsonPropertyName("against")] string? Against,
     [property: JsonPropertyName("ratio")] double? Ratio,
     [property: JsonPropertyName("reach")] string? Reach,
-    [property: JsonPropertyName("holds")] bool Holds);
+    [property: JsonPropertyName("holds")] bool Holds)
+{
+    /// <summary>True if the middle half of the turns has ratios on both sides of 1.</summary>
+    internal bool TurnsDisagree { get; init; }
+
+    /// <summary>Null for a figure that docs/FIGURES.md does not show.</summary>
+    internal PageCell? Cell { get; private init; }
+
+    /// <summary>Shows the ratio in the row of docs/FIGURES.md with this label. Null shows it nowhere.</summary>
+    internal Figure RatioInRow(string? label) =>
+        label is null ? this : this with { Cell = PageCell.OfRatio(label, Ratio!.Value, TurnsDisagree) };
+
+    /// <summary>Shows the value in the row of docs/FIGURES.md with this label. Null shows it nowhere.</summary>
+    internal Figure ValueInRow(string? label) =>
+        label is null ? this : this with { Cell = PageCell.OfValue(label, Value, Unit) };
+}

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Ccr.Bench;
+using Ccr.Bench.Replicas;
 using Ccr.Bench.TwoNode;
 using Spectre.Console;
 
@@ -47,7 +48,7 @@ using PosixSignalRegistration terminated = PosixSignalRegistration.Create(PosixS
 Machine machine = Machine.Describe();
 bool saves = args.Contains("--save");
 bool holds = true;
-List<string> saved = [];
+List<string> saved = [], rows = [];
 try
 {
     await (args.Contains("--json") ? RunAsync(new JsonReport(Console.Out)) : RunWithTableAsync());
@@ -76,6 +77,10 @@ async Task RunWithTableAsync()
         await RunAsync(table);
     });
     table!.Print();
+    if (rows.Count > 0 && !ReplicaServers.IsQuick)
+    {
+        Console.WriteLine($"\nRows of docs/FIGURES.md:\n{string.Join('\n', rows)}");
+    }
 }
 
 async Task RunAsync(IReport report)
@@ -89,6 +94,7 @@ async Task RunAsync(IReport report)
         {
             await benchmark.RunAsync(keeping, cancellation.Token);
             holds &= keeping.Figures.TrueForAll(figure => figure.Holds);
+            rows.AddRange(PageCell.RowsOf(benchmark.Name, keeping.Figures));
             if (saves && Results.Save(benchmark.Name, machine, keeping.Figures) is { } path)
             {
                 saved.Add(path);

@@ -36,14 +36,16 @@ internal sealed class DataBenchmark : IBenchmark
                 [Python, JacketedProgram.SourceOf("sqlite_service.py"), mode, $"{mebibytes}", "8080"];
             PairedFigure figure = new($"median response, SQLite of 256 MiB, one thread, one {mode}", "µs", "1 MiB");
             await CompareAsync(figure, Sqlite(256), Sqlite(1), null, MedianUsAsync);
-            report.Add(figure.AtMost(target));
+            report.Add(figure.AtMost(target).RatioInRow(
+                mode == "read" ? "Median response time of a read from a SQLite file of 256 MiB, against 1 MiB" : null));
         }
 
         PairedFigure web = new("median response, ASP.NET Core template", "µs", "Python");
         string[] template =
             ["dotnet", await BuildTemplateAsync(scratch.Folder, cancellation), "--Logging:LogLevel:Default=Warning"];
         await CompareAsync(web, template, [Python, Customers.InShop("app.py"), "8080"], null, MedianUsAsync);
-        report.Add(web.AtMost(2.5));
+        report.Add(web.AtMost(2.5).RatioInRow(
+            "Median response time of the ASP.NET Core template in its first seconds, against the service's"));
 
         PairedFigure rate = new("Redis with its append-only file, 50 clients, writes", "1/s", Release);
         string[] redis = ["redis-server", "--port", "8080", "--appendonly", "yes", "--protected-mode", "no"];

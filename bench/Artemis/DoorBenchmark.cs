@@ -53,7 +53,11 @@ internal sealed class DoorBenchmark : IBenchmark
                 async () => (await CallAsync(before, Many, TurnSeconds, cancellation)).Rate);
         }
 
-        Array.ForEach([median.AtMost(0.35), tail.AtMost(1), floor.AtMost(1.5), rate.AtLeast(1.5)], report.Add);
+        report.Add(median.AtMost(0.35));
+        report.Add(tail.AtMost(1));
+        report.Add(floor.AtMost(1.5)
+            .RatioInRow("Median response time of the service, against one pause, one round trip and one flush"));
+        report.Add(rate.AtLeast(1.5));
         string[] names = ["pause", "round trip with one checkpoint, under TLS", "write and flush of one checkpoint"];
         foreach ((int step, string name) in names.Index())
         {

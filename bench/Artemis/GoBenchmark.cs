@@ -60,7 +60,8 @@ internal sealed class GoBenchmark : IBenchmark
             $"a Go server, 32 clients, Connection: {connection}, median of {Rounds} rounds", Math.Round(inside),
             "requests/s", $"outside a group: {outside:F0}; {checkpoints} checkpoints in {Rounds * Seconds} s", ratio,
             $"{Target.ToString(CultureInfo.InvariantCulture)} or more",
-            ratio >= Target && checkpoints >= Rounds * (Seconds - 1)));
+            ratio >= Target && checkpoints >= Rounds * (Seconds - 1))
+            .RatioInRow("Throughput of a Go server with a checkpoint every second, against none"));
     }
 
     private static async Task<double> RateAsync(string address, string connection, CancellationToken cancellation)

@@ -56,7 +56,8 @@ internal sealed class PauseBenchmark : IBenchmark
         leastMs.AddRange(await FloorAsync(resident, "least", cancellation));
         string pause = $"pause of an increment, 1 GiB, {Percent} % rewritten, median of {Rounds}";
         report.Add(Against(
-            pause, Middle(pauseMs), "ms", "both scans and a copy of the same pages", Middle(floorMs), 2));
+            pause, Middle(pauseMs), "ms", "both scans and a copy of the same pages", Middle(floorMs), 2)
+            .RatioInRow("Pause for a checkpoint of 1 GiB with 1 % changed, against scanning and copying those pages"));
         report.Add(Compared(
             pause, Middle(pauseMs), "ms", "the same, not asking which pages are files'", Middle(leastMs)));
         report.Add(Against("octets of that checkpoint", Middle(stored), "octets", "rewritten", Middle(dirtied), 1.1));
@@ -93,7 +94,8 @@ internal sealed class PauseBenchmark : IBenchmark
 
             string name = $"restart of 1 GiB to its first answer, {cache}, median of {rounds}";
             report.Add(Against(
-                name, Middle(restartMs), "ms", "reading the image into fresh memory", Middle(loadMs), 2));
+                name, Middle(restartMs), "ms", "reading the image into fresh memory", Middle(loadMs), 2)
+                .RatioInRow("Restart of 1 GiB from the page cache and from disk, against reading it into new memory"));
             report.Add(Compared(
                 name, Middle(restartMs), "ms", "reading it through one buffer, kept nowhere", Middle(readMs)));
         }

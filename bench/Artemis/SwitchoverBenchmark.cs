@@ -53,7 +53,8 @@ internal sealed class SwitchoverBenchmark : IBenchmark
         report.Add(new Figure(
             "longest wait of a client in a switchover", waits.Max(), "ms",
             string.Create(CultureInfo.InvariantCulture, $"{Switchovers} switchovers: {waits.Min()} to {waits.Max()}"),
-            null, $"{TargetMs} ms or less", waits.Max() <= TargetMs));
+            null, $"{TargetMs} ms or less", waits.Max() <= TargetMs)
+            .ValueInRow("Longest wait of the client in five switchovers"));
 
         Task OrderAsync(int count)
         {

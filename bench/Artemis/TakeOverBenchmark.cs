@@ -63,8 +63,10 @@ internal sealed class TakeOverBenchmark : IBenchmark
             string.Create(CultureInfo.InvariantCulture, $"{Losses} losses: {times[0]:0} to {times[^1]:0}"), null,
             native is null ? "shown" : $"{ReachMs} ms or less", native is null || middle <= ReachMs));
         report.Add(new Figure(
-            $"the client's outage, {how}", middle + Silence.TotalMilliseconds, "ms", null, null, null, true));
+            $"the client's outage, {how}", middle + Silence.TotalMilliseconds, "ms", null, null, null, true)
+            .ValueInRow(native is null ? "Median outage in five losses of its machine" : null));
         report.Add(new Figure(
-            $"an answer through the door, committed on both, {how}", customers.MedianMs, "ms", null, null, null, true));
+            $"an answer through the door, committed on both, {how}", customers.MedianMs, "ms", null, null, null, true)
+            .ValueInRow(native is null ? "Median response time of the service" : null));
     }
 }

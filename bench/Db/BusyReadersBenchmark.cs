@@ -94,7 +94,9 @@ internal sealed class BusyReadersBenchmark : IBenchmark
         // Fewer reads would disturb the transfers less, and so flatter their ratio.
         PairedFigure reads = new("reads with ReadAsync", "a second", "with RunAsync");
         _snapshotsPerSecond.Zip(_plainPerSecond).ToList().ForEach(pair => reads.Add(pair.First, pair.Second));
-        Array.ForEach([transfer.AtMost(2), reads.AtLeast(0.5)], report.Add);
+        report.Add(transfer.AtMost(2)
+            .RatioInRow("Median time of a transfer beside `ReadAsync`, against the same reads in `RunAsync`"));
+        report.Add(reads.AtLeast(0.5));
     }
 
     /// <summary>Returns the milliseconds of the median transfer, and records the rate of reads.</summary>

@@ -18,15 +18,20 @@ internal sealed class CommitBenchmark(string name, string summary, params Commit
 
     public static CommitBenchmark TwoDatabases => new(
         "db-commit", "RunAsync and a scope over two databases, against the protocol by hand and plain Npgsql",
-        new("ccr-run", "protocol", 0.92) { HasDetails = true }, new("ccr-run", "scope", 1.1),
-        new("ccr-scope", "scope", 1.0), new("ccr-run", "separate"));
+        new("ccr-run", "protocol", 0.92) { HasDetails = true, Row = "Two databases, against the protocol by hand" },
+        new("ccr-run", "scope", 1.1) { Row = "Two databases, against plain Npgsql's scope" },
+        new("ccr-scope", "scope", 1.0) { Row = "Two databases in a scope, against plain Npgsql's scope" },
+        new("ccr-run", "separate") { Row = "Two databases, against separate commits" });
 
     public static CommitBenchmark OneDatabase => new(
-        "db-one", "RunAsync over one database, against plain Npgsql", new Ratio("ccr-one", "one", 0.9));
+        "db-one", "RunAsync over one database, against plain Npgsql",
+        new Ratio("ccr-one", "one", 0.9) { Row = "One database, against plain Npgsql" });
 
     public static CommitBenchmark Service => new(
         "db-service", "RunAsync with a call to a service, against commits by hand and the last release",
-        new("ccr-call", "hand-call", 0.6, 0.72, 0.75), new("ccr-call", $"{Released}call", 1.0), new("ccr-call", "call"))
+        new("ccr-call", "hand-call", 0.6, 0.72, 0.75) { Row = "A call to a service, against the same records by hand" },
+        new("ccr-call", $"{Released}call", 1.0),
+        new("ccr-call", "call") { Row = "A call to a service, against separate commits" })
     {
         Counted = [("ccr-call", 45_000), ("hand-call", null)],
     };
@@ -132,19 +137,25 @@ internal sealed class CommitBenchmark(string name, string summary, params Commit
         /// <summary>The bytes and the 99th percentile are compared too.</summary>
         public bool HasDetails { get; init; }
 
+        /// <summary>The label of its row in docs/FIGURES.md, if it has one.</summary>
+        public string? Row { get; init; }
+
         public IEnumerable<Figure> FiguresOf(List<Dictionary<string, CommitTurn>> rounds, int clients)
         {
             PairedFigure rate = Paired("", "a second", turn => turn.Count / turn.Seconds);
-            yield return Targets switch
+            Figure throughput = Targets switch
             {
                 [] => rate.WithoutTarget(),
                 [var target] => rate.AtLeast(target),
                 _ => rate.AtLeast(Targets[Array.IndexOf(s_clients, clients)]),
             };
+            yield return throughput.RatioInRow(Row);
             if (HasDetails)
             {
-                yield return Paired(", allocated", "bytes", turn => turn.Bytes / turn.Count).AtMost(BytesTarget);
-                yield return Paired(", 99th percentile", "µs", turn => turn.P99Seconds * 1e6).AtMost(P99Target);
+                yield return Paired(", allocated", "bytes", turn => turn.Bytes / turn.Count).AtMost(BytesTarget)
+                    .RatioInRow("Allocated bytes, against the protocol by hand");
+                yield return Paired(", 99th percentile", "µs", turn => turn.P99Seconds * 1e6).AtMost(P99Target)
+                    .RatioInRow("99th percentile of latency, against the protocol by hand");
             }
 
             PairedFigure Paired(string what, string unit, Func<CommitTurn, double> value)

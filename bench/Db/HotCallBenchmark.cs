@@ -13,8 +13,10 @@ internal sealed class HotCallBenchmark : IBenchmark
 
     private static readonly CommitBenchmark.Ratio[] s_ratios =
     [
-        new("ccr-call locked", "released-call hot", 1.7), new("ccr-call locked", "ccr-call hot"),
-        new("ccr-call locked", "hand-call locked"), new("ccr-call hot", "hand-call hot"),
+        new("ccr-call locked", "released-call hot", 1.7),
+        new("ccr-call locked", "ccr-call hot") { Row = "Throughput with an advisory lock, against none" },
+        new("ccr-call locked", "hand-call locked") { Row = "The same, against the records by hand with that lock" },
+        new("ccr-call hot", "hand-call hot"),
     ];
 
     public string Name => "db-hot-row";

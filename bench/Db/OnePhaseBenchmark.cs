@@ -33,21 +33,19 @@ internal sealed class OnePhaseBenchmark : IBenchmark
                 .AddSqlite("wal", $"Data Source={scratch.Root}/wal.db")
                 .AddSqlite("journal", $"Data Source={scratch.Root}/journal.db"),
             cancellation);
-        string rows = string.Join(',', Enumerable.Range(0, ClientsMax).Select(id => $"({id}, 0)"));
-        foreach (string name in (string[])["orders", "stock", "hosted", "wal", "journal"])
-        {
-            await using DbConnection connection = await ccr.Database(name).Source.OpenConnectionAsync(cancellation);
-            await ExecuteAsync(connection, (name == "wal" ? "PRAGMA journal_mode = WAL; " : "")
-                + $"CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES {rows}");
-        }
-
-        await CompareAsync("PostgreSQL", Atomic("hosted", "stock"), "default", Atomic("orders", "stock"), 0.95, 13);
+        await CreateTablesAsync(ccr, cancellation);
+        await CompareAsync(
+            "PostgreSQL", Atomic("hosted", "stock"), "default", Atomic("orders", "stock"), 0.95, 13,
+            "One-phase PostgreSQL, against an ordinary deciding database");
         await CompareAsync("SQLite journal, last", Atomic("stock", "journal"), Commits, Plain("journal"), 0.5, 5);
-        await CompareAsync("SQLite WAL, last", Atomic("stock", "wal"), Commits, Plain("wal"), 0.5, 5);
+        await CompareAsync(
+            "SQLite WAL, last", Atomic("stock", "wal"), Commits, Plain("wal"), 0.5, 5,
+            "SQLite in WAL mode and opened last, against separate commits");
         await CompareAsync("SQLite WAL, first", Atomic("wal", "stock"), Commits, Plain("wal"), 0.5, 3);
 
         async Task CompareAsync(
-            string name, Func<int, Task> work, string against, Func<int, Task> baseline, double target, int pairs)
+            string name, Func<int, Task> work, string against, Func<int, Task> baseline, double target, int pairs,
+            string? row = null)
         {
             await RateAsync(work, ClientsMax, pairs * WarmSecondsPerPair);
             await RateAsync(baseline, ClientsMax, pairs * WarmSecondsPerPair);
@@ -62,7 +60,7 @@ internal sealed class OnePhaseBenchmark : IBenchmark
                         () => RateAsync(work, clients, seconds), () => RateAsync(baseline, clients, seconds));
                 }
 
-                report.Add(figure.AtLeast(target));
+                report.Add(figure.AtLeast(target).RatioInRow(row));
             }
         }
 
@@ -89,6 +87,17 @@ internal sealed class OnePhaseBenchmark : IBenchmark
             await ExecuteAsync(other, Update(client));
             await inOther.CommitAsync(cancellation);
         };
+    }
+
+    private static async Task CreateTablesAsync(CcrRuntime ccr, CancellationToken cancellation)
+    {
+        string rows = string.Join(',', Enumerable.Range(0, ClientsMax).Select(id => $"({id}, 0)"));
+        foreach (string name in (string[])["orders", "stock", "hosted", "wal", "journal"])
+        {
+            await using DbConnection connection = await ccr.Database(name).Source.OpenConnectionAsync(cancellation);
+            await ExecuteAsync(connection, (name == "wal" ? "PRAGMA journal_mode = WAL; " : "")
+                + $"CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES {rows}");
+        }
     }
 
     private static string Update(int client) => $"UPDATE t SET n = n + 1 WHERE id = {client}";

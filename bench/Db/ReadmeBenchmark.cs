@@ -46,7 +46,8 @@ internal sealed class ReadmeBenchmark : IBenchmark
 
         report.Add(new Figure(
             "start, recovery and exit after a kill", Math.Round(LoadResult.Middle(seconds), 1), "s", null, null,
-            "the same sales", await killed.HaveSameSalesAsync()));
+            "the same sales", await killed.HaveSameSalesAsync())
+            .ValueInRow("A restart that repairs a kill: the median of three"));
     }
 
     private static async Task CompareAsync(

@@ -56,7 +56,7 @@ internal sealed class ShortProgramBenchmark : IBenchmark
             await cpu.AddAsync(() => MeasureAsync(own, "1"), () => MeasureAsync(plain, "scope", "1"));
         }
 
-        report.Add(cpu.AtMost(Target));
+        report.Add(cpu.AtMost(Target).RatioInRow("CPU time for one sale, against plain Npgsql's scope"));
 
         async Task<double> MeasureAsync(params string[] program)
         {

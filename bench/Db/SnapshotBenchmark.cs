@@ -64,7 +64,11 @@ internal sealed class SnapshotBenchmark : IBenchmark
             larger.Add(await MedianPauseAsync(), before);
         }
 
-        Array.ForEach([few.AtLeast(0.95), many.AtLeast(0.7), pause.AtMost(2), larger.AtMost(1.2)], report.Add);
+        report.Add(few.AtLeast(0.95).RatioInRow("Commits beside one snapshot a second, against no reader"));
+        report.Add(many.AtLeast(0.7)
+            .RatioInRow("Commits beside 64 readers of snapshots, against 64 plain readers, which run more queries"));
+        report.Add(pause.AtMost(2).RatioInRow("The median pause, against the median commit"));
+        report.Add(larger.AtMost(1.2).RatioInRow("The median pause with ten times the rows, against before"));
     }
 
     private static double Median(IEnumerable<double> values) =>

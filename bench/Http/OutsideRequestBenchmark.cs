@@ -40,7 +40,8 @@ internal sealed class OutsideRequestBenchmark : IBenchmark
         }
 
         turns.RemoveRange(0, WarmUpTurns);
-        report.Add(FigureOf("time", "µs", turns.ConvertAll(one => (one.Watched.TimeUs, one.Plain.TimeUs))));
+        report.Add(FigureOf("time", "µs", turns.ConvertAll(one => (one.Watched.TimeUs, one.Plain.TimeUs)))
+            .RatioInRow("Time of an HTTP request outside a transaction, against no Ccr"));
         report.Add(FigureOf("allocated", "bytes", turns.ConvertAll(one => (one.Watched.Bytes, one.Plain.Bytes))));
     }
 

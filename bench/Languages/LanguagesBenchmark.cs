@@ -45,8 +45,10 @@ internal sealed class LanguagesBenchmark : IBenchmark
                 report.Progress($"{Name}: {name}");
                 List<Dictionary<string, LanguageTurn>> rounds =
                     await RoundsAsync(programs, work, clients, cancellation);
-                report.Add(Paired(name, rounds, "dotnet").AtLeast(Target));
-                report.Add(Paired(name, rounds, "separate").WithoutTarget());
+                report.Add(Paired(name, rounds, "dotnet").AtLeast(Target)
+                    .RatioInRow("Throughput, against Ccr in .NET"));
+                report.Add(Paired(name, rounds, "separate").WithoutTarget()
+                    .RatioInRow("Throughput, against separate commits"));
                 sidecar.Select(one => CpuTime(name, rounds, "sidecar", one))
                     .Concat(dotNet.Select(one => CpuTime(name, rounds, "dotnet", one))).ToList().ForEach(report.Add);
             }
@@ -57,7 +59,7 @@ internal sealed class LanguagesBenchmark : IBenchmark
             double megabytes = Math.Round(programs.PeakBytesOf(sidecar) / 1e6);
             report.Add(new Figure(
                 $"peak resident memory of {sidecar}", megabytes, "MB", null, null, $"{MegabytesTarget} or less",
-                megabytes <= MegabytesTarget));
+                megabytes <= MegabytesTarget).ValueInRow("Peak memory of the caller's and the service's sidecar"));
         }
     }
 

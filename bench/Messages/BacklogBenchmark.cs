@@ -38,11 +38,12 @@ internal sealed class BacklogBenchmark : IBenchmark
         report.Add(Of("time", seconds, baseSeconds, "s", 12));
         report.Add(Of("peak memory", mebibytes, baseMiB, "MiB", 1.2));
 
-        Figure Of(string what, double value, double baseline, string unit, double target) => new(
+        Figure Of(string what, double value, double baseline, string unit, double target) => new Figure(
             $"{what} for a backlog of {large} messages", Math.Round(value, 1), unit,
             string.Create(CultureInfo.InvariantCulture, $"{small} messages: {baseline:F1}"),
             Math.Round(value / baseline, 2), string.Create(CultureInfo.InvariantCulture, $"{target} or less"),
-            value / baseline <= target);
+            value / baseline <= target)
+            .RatioInRow("Time and memory for a backlog of 1,000,000 messages, against 100,000");
     }
 
     private static async Task<(double Seconds, double Mebibytes)> DrainAsync(

@@ -52,7 +52,8 @@ internal sealed class OutboxBenchmark : IBenchmark
                     () => load.RateAsync(true, clients, Turn), () => load.RateAsync(false, clients, Turn));
             }
 
-            report.Add(rate.AtLeast(0.9));
+            report.Add(rate.AtLeast(0.9)
+                .RatioInRow("The outbox with 8 and 64 clients, against a transaction and then a confirmed publish"));
         }
 
         report.Add(await DelayAsync("median time from the commit to the consumer", load, cancellation));

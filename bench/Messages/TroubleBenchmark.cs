@@ -52,7 +52,8 @@ internal sealed class TroubleBenchmark : IBenchmark
             await rate.AddAsync(WithSilenceAsync, () => load.RateAsync(usesOutbox: true, Clients, Turn));
         }
 
-        return rate.AtLeast(0.9);
+        return rate.AtLeast(0.9)
+            .RatioInRow("One destination while another never answers, against no rows for that one");
 
         async Task<double> WithSilenceAsync()
         {
@@ -129,7 +130,8 @@ internal sealed class TroubleBenchmark : IBenchmark
             await rate.AddAsync(() => RateAsync(isHosted: true), () => RateAsync(isHosted: false));
         }
 
-        return rate.AtLeast(concurrency == 1 ? 0.5 : 0.8);
+        return rate.AtLeast(concurrency == 1 ? 0.5 : 0.8)
+            .RatioInRow("The consumer with a `Concurrency` of 1 and 8, against a handwritten one that prefetches");
 
         async Task<double> RateAsync(bool isHosted)
         {

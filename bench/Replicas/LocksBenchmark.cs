@@ -43,20 +43,24 @@ internal sealed class LocksBenchmark(bool isKilled) : IBenchmark
         {
             double[] seconds = await trials.RunAsync("killed", 7, direct, Failure.Kill);
             report.Add(Of("locks free after kill -9, median", LoadResult.Middle(seconds), seconds, 2));
-            report.Add(Of("locks free after kill -9, longest", seconds.Max(), seconds, 5));
+            report.Add(Of("locks free after kill -9, longest", seconds.Max(), seconds, 5)
+                .ValueInRow("`kill -9`, in seven trials"));
             await using PgBouncer first = await PgBouncer.StartAsync(servers.All[0]);
             await using PgBouncer second = await PgBouncer.StartAsync(servers.All[1]);
             string[] pooled =
                 [.. new[] { first, second }.Select((one, i) => ReplicaServers.Setting(i, one.ConnectionString()))];
             seconds = await trials.RunAsync("pooled", 2, pooled, Failure.Kill);
-            report.Add(Of("locks free after kill -9 behind PgBouncer, longest", seconds.Max(), seconds, 10));
+            report.Add(Of("locks free after kill -9 behind PgBouncer, longest", seconds.Max(), seconds, 10)
+                .ValueInRow("`kill -9` behind PgBouncer, in two trials"));
         }
         else
         {
             double[] seconds = await trials.RunAsync("paused", 2, direct, Failure.Pause);
-            report.Add(Of("locks free after a pause, longest", seconds.Max(), seconds, 10));
+            report.Add(Of("locks free after a pause, longest", seconds.Max(), seconds, 10)
+                .ValueInRow("A pause, in two trials"));
             seconds = await trials.RunAsync("cut", 2, direct, Failure.Cut);
-            report.Add(Of("locks free after a partition, longest", seconds.Max(), seconds, 10));
+            report.Add(Of("locks free after a partition, longest", seconds.Max(), seconds, 10)
+                .ValueInRow("A partition from both servers, in two trials"));
         }
     }
 

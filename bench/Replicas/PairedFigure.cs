@@ -27,12 +27,16 @@ internal sealed class PairedFigure(string name, string unit, string baseline)
     {
         double[] ratios = [.. _pairs.Select(pair => pair.Value / pair.Baseline).Order()];
         double median = Math.Round(LoadResult.Middle(ratios), 2);
+        (double low, double high) = (ratios[ratios.Length / 4], ratios[^(1 + (ratios.Length / 4))]);
         string against = string.Create(
             CultureInfo.InvariantCulture,
             $"{baseline}: {LoadResult.Middle(_pairs.Select(pair => pair.Baseline)):F0}; half of {ratios.Length} pairs: "
-            + $"{ratios[ratios.Length / 4]:F2} to {ratios[^(1 + (ratios.Length / 4))]:F2}");
+            + $"{low:F2} to {high:F2}");
         return new Figure(
             name, Math.Round(LoadResult.Middle(_pairs.Select(pair => pair.Value))), unit, against, median, target,
-            holds(median));
+            holds(median))
+        {
+            TurnsDisagree = low < 1 && high > 1,
+        };
     }
 }

@@ -53,7 +53,8 @@ internal sealed class StoreSwitchoverBenchmark : IBenchmark
         }
 
         report.Add(Of("median", LoadResult.Middle(seconds)));
-        report.Add(Of("longest", seconds.Max()));
+        report.Add(Of("longest", seconds.Max())
+            .ValueInRow("`kill -9` during a clean switchover of the store, in four trials"));
 
         Figure Of(string which, double value) => new(
             $"locks free after the new primary accepts writes, {which}", Math.Round(value, 1), "s",

@@ -42,12 +42,13 @@ internal sealed class ClusterBenchmark : IBenchmark
             report.Add(new Figure(
                 $"two-node action with the log in etcd, {Clients} Clients", rate, "a second",
                 $"in a directory: {directory:0}", Math.Round(rate / directory, 2), "0.4 or more",
-                rate / directory >= 0.4));
+                rate / directory >= 0.4).RatioInRow("Throughput at 64 clients, against log directories"));
             double locked = (await LockedAsync(shared, coordinator, cancellation)).TotalSeconds;
             report.Add(new Figure(
                 "kill -9 of a coordinator, until its subordinate's locks are free", Math.Round(locked, 2), "s",
                 $"the lease: {LeaseSeconds}", Math.Round(locked / LeaseSeconds, 2), "at most 2 s beyond the lease",
-                locked <= LeaseSeconds + 2));
+                locked <= LeaseSeconds + 2)
+                .ValueInRow("Time from the loss of a node until its subordinate's locks are free"));
         }
         finally
         {

@@ -42,7 +42,7 @@ internal sealed class NodeCommitBenchmark : IBenchmark
                         async () => await flushes.CountAsync(clients, TurnSeconds));
                 }
 
-                report.Add(figure.WithoutTarget());
+                report.Add(figure.WithoutTarget().RatioInRow("1, 8 and 64 clients, against the flushes alone"));
                 report.Add(await AllocatedAsync(pair, connected[..clients]));
             }
         }

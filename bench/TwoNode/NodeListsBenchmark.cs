@@ -29,7 +29,7 @@ internal sealed class NodeListsBenchmark : IBenchmark
                 () => ListedRateAsync(pair, TurnSeconds, cancellation), () => RateAsync(pair, TurnSeconds));
         }
 
-        report.Add(figure.AtLeast(Target));
+        report.Add(figure.AtLeast(Target).RatioInRow("With the open transactions listed every second, against none"));
     }
 
     private static async Task<double> RateAsync(NodePair pair, int seconds) =>
