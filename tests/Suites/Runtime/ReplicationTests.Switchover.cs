@@ -129,6 +129,19 @@ public sealed partial class ReplicationTests
     }
 
     [Fact]
+    public async Task The_write_of_a_read_only_role_is_not_retried()
+    {
+        await using PostgreSqlCluster server = await PostgreSqlCluster.StartNewAsync();
+        (Db orders, Db stock) = (await DatabaseAsync("orders"), await DatabaseAsync("stock", cluster: server));
+        await using CcrRuntime ccr = await StartAsync([orders, stock]);
+        await ccr.RunAsync(async cancel => await ExecuteAsync(
+            await ccr.OpenAsync("stock", cancel), "ALTER ROLE CURRENT_USER SET default_transaction_read_only = on"));
+        ccr.Database("stock").Pool.Driver.Clear();
+
+        Assert.Equal("25006", (await FailsOnceAsync(ccr, "INSERT INTO t VALUES (1)")).SqlState);
+    }
+
+    [Fact]
     [Trait("Servers", "All")]
     public async Task Another_option_with_the_error_of_read_only_is_not_retried()
     {

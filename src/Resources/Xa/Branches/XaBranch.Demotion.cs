@@ -33,14 +33,19 @@ public sealed partial class XaBranch
     /// </summary>
     private async Task AskForDemotionAsync(Exception error)
     {
-        // A pooler hides the session's number.
+        // A session keeps the read-only default of its database after a reset. PostgreSQL 14 and later report it.
+        bool isDefault = DriverTraits.ParameterOf(Inner, "default_transaction_read_only") == "on";
+
+        // A pooler hides the session's number. A default of the role or the connection string is the program's choice.
         string query = $"""
             SELECT true FROM pg_catalog.pg_stat_activity
             WHERE {(Where.Sessions.Pins || ServerIds.Backend == 0
                 ? "usename = session_user AND state = 'idle in transaction (aborted)'"
                 : $"pid = {ServerIds.Backend}")}
-                AND NOT pg_catalog.pg_is_in_recovery() AND NOT EXISTS (SELECT FROM pg_catalog.pg_settings
-                    WHERE name = 'default_transaction_read_only' AND setting = 'on' AND source = 'configuration file')
+                AND NOT pg_catalog.pg_is_in_recovery() AND EXISTS (SELECT FROM pg_catalog.pg_settings
+                    WHERE name = 'default_transaction_read_only'
+                        AND CASE setting WHEN 'on' THEN source IN ('client', 'user', 'database user')
+                            ELSE {(isDefault ? "false" : "true")} END)
             """;
         using CancellationTokenSource deadline = new(InquiryTimeout, Where.Time);
         try

@@ -1,3 +1,4 @@
+using System.Data.Common;
 using System.Diagnostics;
 using Ccr.Client;
 using Npgsql;
@@ -109,6 +110,26 @@ public sealed class LostOutcomeTests(Servers servers, ITestOutputHelper output) 
         {
             await primary.ExecuteAsync($"{readOnly} {(++_attempts == 1 ? "on" : "off")}");
             await InsertAsync(await CcrOf(LastReplica).OpenAsync("stock", cancel), 1);
+        });
+
+        Assert.Equal((2, true), (_attempts, await databases[0].HasAsync(1)));
+    }
+
+    [Fact]
+    public async Task A_session_that_stays_read_only_after_its_database_takes_writes_again_is_replaced()
+    {
+        await using PostgreSqlCluster primary = await PostgreSqlCluster.StartNewAsync();
+        Db[] databases = await StartShopAsync(primary);
+        string readOnly = $"ALTER DATABASE {databases[0].Own} SET default_transaction_read_only = ";
+        await primary.ExecuteAsync($"{readOnly} on");
+        CcrOf(LastReplica).Database("stock").Pool.Driver.Clear();
+
+        await CcrOf(LastReplica).RunAsync(async cancel =>
+        {
+            _attempts++;
+            DbConnection connection = await CcrOf(LastReplica).OpenAsync("stock", cancel);
+            await primary.ExecuteAsync($"{readOnly} off");
+            await InsertAsync(connection, 1);
         });
 
         Assert.Equal((2, true), (_attempts, await databases[0].HasAsync(1)));
