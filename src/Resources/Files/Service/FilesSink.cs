@@ -36,9 +36,9 @@ internal sealed class FilesSink(FileStore store, SocketAccess access, Action<str
         {
             served.Leave();
             connection.Send<FilesMessage>(store.Refuse(request, new Refusal(
-                RefusalCode.Limit,
+                RefusalCode.RetryLater,
                 $"{FileLimits.RequestsPerConnectionMax} requests of this connection are in progress, which is the "
-                + "limit: await some first.")));
+                + "limit: retry later.")));
             return;
         }
 

@@ -49,9 +49,9 @@ internal sealed class FileNode : IAsyncDisposable
         return (tokyo, osaka);
     }
 
-    internal async Task StartFilesAsync()
+    internal async Task StartFilesAsync(int waitLimitMs = 400)
     {
-        FileServerOptions options = new() { Node = Manager.Node, Data = Manager.Folder, WaitLimitMs = 400 };
+        FileServerOptions options = new() { Node = Manager.Node, Data = Manager.Folder, WaitLimitMs = waitLimitMs };
         Files = new FilesHostedService(options, TimeProvider.System, Lifetime, Log);
         await Files.StartAsync(CancellationToken.None);
         await Files.Registered.WaitAsync(TimeSpan.FromSeconds(20));
