@@ -31,10 +31,16 @@ internal static class CheckCommand
             NodeHealth report;
             try
             {
-                report = store.Of(parse) is { } request
+                bool withPeers = parse.GetValue(all);
+                if (withPeers && store.AreIn(parse))
+                {
+                    throw new CommandFailedException(
+                        ExitCodes.Usage, $"--all asks nodes, and {StoreOptions.Name} reads a store. Use one of them.");
+                }
+
+                report = !withPeers && store.Of(parse) is { } request
                     ? await StoreCheck.RunAsync(request, cancellation)
-                    : await OfNodesAsync(
-                        await context.ManagersAsync(parse, cancellation), parse.GetValue(all), cancellation);
+                    : await OfNodesAsync(await context.ManagersAsync(parse, cancellation), withPeers, cancellation);
             }
             catch (Exception e) when (e is CommandFailedException or IOException or UnauthorizedAccessException)
             {

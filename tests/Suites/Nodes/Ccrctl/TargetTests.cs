@@ -21,6 +21,8 @@ public sealed partial class TargetTests
     [InlineData("show 3.1 --store env:CCR_STORE", false)]
     [InlineData("recover --slot shop-r1", false)]
     [InlineData("status", false)]
+    [InlineData("check", false)]
+    [InlineData("check --all", true)]
     public async Task A_command_keeps_its_target_and_warns_if_that_is_not_the_store(string line, bool goesToNode)
     {
         await using FakeManager manager = RefusingManager();
@@ -63,6 +65,16 @@ public sealed partial class TargetTests
         Assert.Equal(ExitCodes.Usage, code);
         Assert.Contains("cannot use --store", error, StringComparison.Ordinal);
         Assert.DoesNotContain("hunter2", error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_check_of_all_nodes_is_not_answered_from_a_store()
+    {
+        using StringWriter output = new();
+        Terminal terminal = new(output, TextWriter.Null, TextReader.Null, interactive: false);
+
+        Assert.Equal(3, await CommandLine.RunAsync(["check", "--all", "--store", Store], terminal, default));
+        Assert.Contains("--all asks nodes", output.ToString(), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -114,7 +126,7 @@ public sealed partial class TargetTests
     private static FakeManager RefusingManager() => new(request =>
         new RequestRefused(((IReferenceMessage)request).Reference, new Refusal(RefusalCode.WrongState, "No.")))
     {
-        OnHello = new Welcome(1, FakeManager.Identity) { ReportsHealth = true },
+        OnHello = new Welcome(1, FakeManager.Identity) { ReportsHealth = true, ReportsOpen = true },
     };
 
     private async Task<(int Code, string Error)> RunAsync(params string[] args)
