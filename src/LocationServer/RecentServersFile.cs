@@ -106,7 +106,15 @@ internal sealed class RecentServersFile : IAsyncDisposable
     {
         try
         {
-            DurableFile.Replace(_path, Encoding.UTF8.GetBytes(text));
+            if (Platform.IsPortable)
+            {
+                File.WriteAllText(_path, text); // DurableFile has no portable code
+            }
+            else
+            {
+                DurableFile.Replace(_path, Encoding.UTF8.GetBytes(text));
+            }
+
             (_stored, _hasFailed) = (text, false);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
