@@ -77,8 +77,8 @@ internal sealed record SidecarOptions(
             // With these, Npgsql uses a session by itself, or relies on statements that a driver can deallocate.
             Require(
                 new NpgsqlConnectionStringBuilder(database.Source.ConnectionString)
-                    is { KeepAlive: 0, Multiplexing: false, MaxAutoPrepare: 0 },
-                $"Remove Keepalive, Multiplexing and Max Auto Prepare from the connection string of {database.Name}. "
+                    is { KeepAlive: 0, MaxAutoPrepare: 0 },
+                $"Remove Keepalive and Max Auto Prepare from the connection string of {database.Name}. "
                 + "The sidecar supports Tcp Keepalive.");
         }
     }
