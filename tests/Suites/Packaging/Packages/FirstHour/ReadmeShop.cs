@@ -27,9 +27,9 @@ public sealed class ReadmeShop : IAsyncLifetime, IDisposable
 
     public async Task InitializeAsync()
     {
-        // The first block has ./ccr demo and ./ccr test.
-        string[][] fences = [.. Manual.Fences(Manual.Readme).Skip(1).Select(fence => fence.Split('\n', 2))];
-        Assert.Equal(2, fences.Length);
+        string[] blocks =
+            [Manual.Commands(Manual.Readme, "./ccr pack"), Manual.Commands(Manual.Readme, "dotnet build")];
+        string[][] fences = [.. blocks.Select(fence => fence.Split('\n', 2))];
         Assert.Equal("./ccr pack ~/ccr-packages nuget", fences[0][0]); // run once, for all tests
         await User.In().RunAsync($"cp -r '{await Checkout.PackAsync("nuget")}' ccr-packages");
 
