@@ -4,13 +4,13 @@ using System.Net;
 namespace Ccr.Packages.FirstHour;
 
 /// <summary>
-/// Stands between a program and its PostgreSQL servers. Once a branch is prepared it lets some commits pass and drops
-/// the others, so that the program stands still at that very step.
+/// Stands between a program and its PostgreSQL servers. Once a branch is prepared it lets some commits of the sale pass
+/// and drops the others, so that the program stands still at that very step. Ccr's background work commits unhindered.
 /// </summary>
 internal sealed class CommitTrap(int commitsToPass) : TcpProxy
 {
     private readonly TaskCompletionSource _sprung = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly ConcurrentDictionary<Connection, bool> _silenced = [];
+    private readonly ConcurrentDictionary<Connection, bool> _silenced = [], _selling = [];
     private int _prepared;
     private int _left = commitsToPass;
 
@@ -32,7 +32,7 @@ internal sealed class CommitTrap(int commitsToPass) : TcpProxy
 
     protected override Task SendAsync(Connection connection, bool isRequest, Memory<byte> data)
     {
-        if (isRequest && Drops(data.Span))
+        if (isRequest && Drops(connection, data.Span))
         {
             _silenced[connection] = true;
             _sprung.TrySetResult();
@@ -43,15 +43,23 @@ internal sealed class CommitTrap(int commitsToPass) : TcpProxy
             : base.SendAsync(connection, isRequest, data);
     }
 
-    private bool Drops(ReadOnlySpan<byte> sent)
+    private bool Drops(Connection connection, ReadOnlySpan<byte> sent)
     {
+        if (sent.IndexOf("INSERT INTO sales"u8) >= 0)
+        {
+            _selling[connection] = true;
+        }
+
         if (sent.IndexOf("PREPARE TRANSACTION"u8) >= 0)
         {
+            _selling.TryRemove(connection, out _);
+
             // Where the log decides, the second vote is as good as the first commit.
             return Interlocked.Increment(ref _prepared) > 1 && Volatile.Read(ref _left) <= 0;
         }
 
-        bool commits = sent.IndexOf("COMMIT\0"u8) >= 0 || sent.IndexOf("COMMIT PREPARED"u8) >= 0;
+        bool commits = sent.IndexOf("COMMIT PREPARED"u8) >= 0
+            || (sent.IndexOf("COMMIT\0"u8) >= 0 && _selling.TryRemove(connection, out _));
         return Volatile.Read(ref _prepared) > 0 && commits && Interlocked.Decrement(ref _left) < 0;
     }
 }

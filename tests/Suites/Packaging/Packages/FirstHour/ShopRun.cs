@@ -30,7 +30,10 @@ internal sealed class ShopRun(ReadmeShop shop, PostgreSqlCluster orders, Postgre
         Shell terminal = shop.User.In("shop");
         await _trap.KillAsync(terminal, $"{shop.Exports}\nexec {program}");
         string[] halfDone = [.. new[] { $"{commits} sold, 0", "0 sold, 1" }.Order(StringComparer.Ordinal)];
-        await Until.TrueAsync(async () => (await AskBothAsync(State)).SequenceEqual(halfDone), "a branch is in doubt");
+        string[] seen = [];
+        await Until.TrueAsync(
+            async () => (seen = await AskBothAsync(State)).SequenceEqual(halfDone),
+            () => $"a branch is in doubt; the servers have {string.Join(" and ", seen)}", TimeSpan.FromSeconds(30));
 
         _trap.Open();
         await terminal.RunAsync($"{shop.Exports}\n{program} 0");
