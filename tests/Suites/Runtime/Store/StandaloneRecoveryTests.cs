@@ -1,4 +1,5 @@
 using Ccr.Resources.Databases;
+using Ccr.Resources.Xa;
 using Microsoft.Extensions.Hosting;
 using Xunit.Abstractions;
 
@@ -139,9 +140,8 @@ public sealed class StandaloneRecoveryTests(Servers servers, ITestOutputHelper o
 
         audit.Gate.Open();
         await SweepAsync(SettingsOf(logs, orders, stock, audit));
-        Assert.Equal(
-            "0",
-            await orders.AskAsync($"SELECT count(*) FROM {table}{(isMariaDb ? "" : " WHERE forced <> 'identity'")}"));
+        string rest = $"SELECT count(*) FROM {table} WHERE NOT ({ProcessMark.Rows})";
+        Assert.Equal("0", await orders.AskAsync(isMariaDb ? rest : $"{rest} AND forced IS DISTINCT FROM 'identity'"));
     }
 
     /// <summary>The first database decides row 1, or is about to, and the others stay prepared.</summary>
