@@ -21,6 +21,7 @@ internal sealed class SqlHeartbeat(StoreDatabases databases, SlotTable table, St
 
     public static readonly TimeSpan DownAfter = TimeSpan.FromSeconds(5);
 
+    private readonly TimeProvider _time = time;
     private readonly ConcurrentDictionary<SqlSlot, bool> _held = [];
     private readonly CancellationTokenSource _stopping = new();
     private volatile FailureDetector _seen = FailureDetector.AtStart;
@@ -160,6 +161,7 @@ internal sealed class SqlHeartbeat(StoreDatabases databases, SlotTable table, St
         (SqlSlot Slot, long Position, long Filled)[] own =
             [.. _held.Select(one => (one.Key, one.Key.Position, one.Key.LastFilled))];
         string started = table.Server.Started;
+        long sentAt = _time.GetTimestamp();
         List<SlotRow> rows = table.Beat([.. own.Select(one => (one.Slot.Node, one.Slot.Mark))], stop);
         if (table.Server.IsExclusive)
         {
@@ -184,7 +186,10 @@ internal sealed class SqlHeartbeat(StoreDatabases databases, SlotTable table, St
         }
 
         SlotRow[] raised = [.. rows.Where(row => own.Any(one => one.Slot.Mark == row.Mark && !one.Slot.IsLost))];
-        Answered();
+
+        // After a pause of this process, the response may be older than a takeover.
+        long now = _time.GetTimestamp();
+        Status = new StoreStatus(now, NeedsRecheck: _time.GetElapsedTime(sentAt, now) > DownAfter);
         if (MarkSlotsAsOldCopy(stop))
         {
             _seen = FailureDetector.AfterFailure;
