@@ -32,7 +32,7 @@ public sealed class GuideTests
         // The packaging tests cover the first line, which installs the tool.
         string commands = string.Join('\n', ManualPage.PiecesOf(Guide).First(one => one.Language == "sh").Lines.Skip(1))
             .Replace("=5441", $"={orders.Port}").Replace("=5442", $"={stock.Port}")
-            .Replace("tools/ccr-sidecar", SidecarProcess.Program);
+            .Replace("ccr-sidecar", SidecarProcess.Program);
         DirectoryInfo folder = Directory.CreateTempSubdirectory("ccr-guide-");
         try
         {
