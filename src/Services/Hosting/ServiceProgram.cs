@@ -73,10 +73,24 @@ public static class ServiceProgram
     {
         using (host)
         {
-            await host.StartAsync().ConfigureAwait(false);
-            if (started is not null)
+            IHostApplicationLifetime lifetime = host.Services.GetRequiredService<IHostApplicationLifetime>();
+            try
             {
-                await started(host.Services).ConfigureAwait(false);
+                await host.StartAsync().ConfigureAwait(false);
+                if (started is not null)
+                {
+                    await started(host.Services).ConfigureAwait(false);
+                }
+            }
+            catch (OperationCanceledException) when (lifetime.ApplicationStopping.IsCancellationRequested)
+            {
+                // A stop during the start is an ordinary stop.
+            }
+            catch
+            {
+                // Disposal alone stops no service, and the host would log the cancelled watchdog as a crash.
+                await host.StopAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                throw;
             }
 
             await host.WaitForShutdownAsync().ConfigureAwait(false);
