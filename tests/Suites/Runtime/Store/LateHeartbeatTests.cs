@@ -27,6 +27,21 @@ public sealed class LateHeartbeatTests(Servers servers, ITestOutputHelper output
         paused.Write(0);
 
         Assert.Equal("transient", await paused.AnswerAsync());
+        await Until.TrueAsync(CommitsAsync, "the replica commits again", 60_000);
+        await AssertEndedAsync(2, isThere: true, orders, stock);
+
+        async Task<bool> CommitsAsync()
+        {
+            paused.Write(2, orders, stock);
+            string answer = await paused.AnswerAsync();
+            if (answer == "holding")
+            {
+                paused.Write(0);
+                answer = await paused.AnswerAsync();
+            }
+
+            return answer != "transient";
+        }
     }
 
     private sealed class HeartbeatProxy(int port) : TcpProxy(port)
