@@ -63,7 +63,8 @@ public sealed class LocationService : IAsyncDisposable
         FrameListener? peerListener = null;
         try
         {
-            peerListener = FrameListener.Start("tcp:" + options.Listen, new PeerSink(node, table, log), listening with
+            string listen = FrameAddress.ParseListen(options.Listen).ToString();
+            peerListener = FrameListener.Start(listen, new PeerSink(node, table, log), listening with
             {
                 Credentials = credentials,
                 Access = access,

@@ -92,6 +92,21 @@ public sealed record FrameAddress
     public override string ToString() => IsUnix ? $"unix:{Path}"
         : Host.Contains(':', StringComparison.Ordinal) ? $"tcp:[{Host}]:{Port}" : $"tcp:{Host}:{Port}";
 
+    /// <summary>Reads a service's setting Listen, which is HOST:PORT without a prefix.</summary>
+    /// <exception cref="FormatException">It is not valid.</exception>
+    internal static FrameAddress ParseListen(string listen)
+    {
+        try
+        {
+            return Parse("tcp:" + listen);
+        }
+        catch (FormatException)
+        {
+            throw new FormatException(
+                $"'{listen}' is not a valid listen address: write HOST:PORT, for example 127.0.0.1:7001.");
+        }
+    }
+
     /// <summary>The end points to try, in order.</summary>
     internal async ValueTask<IReadOnlyList<EndPoint>> ResolveAsync(CancellationToken cancellation)
     {

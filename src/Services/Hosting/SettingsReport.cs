@@ -54,7 +54,7 @@ internal sealed class SettingsReport
         try
         {
             bool hasCertificates = NodeCredentials.OfNode(new NodeLayout(data).Tls) is not null;
-            Require(FrameAddress.Parse("tcp:" + listen).ListeningComplaint(hasCertificates, host));
+            Require(FrameAddress.ParseListen(listen).ListeningComplaint(hasCertificates, host));
         }
         catch (IOException unusable)
         {

@@ -104,7 +104,8 @@ internal sealed class FileService : IAsyncDisposable
         SocketAccess access = SocketAccess.Of(options.Access);
         FilesSink sink = new(store, access, line => log.FileRequestFailed(line));
         FrameListenerOptions listening = new() { Log = line => log.FilesListener(line), Time = time };
-        FrameListener remote = FrameListener.Start("tcp:" + options.Listen, sink, listening with
+        string listen = FrameAddress.ParseListen(options.Listen).ToString();
+        FrameListener remote = FrameListener.Start(listen, sink, listening with
         {
             Credentials = NodeCredentials.OfNode(layout.Tls),
             ApplicationsToo = true,

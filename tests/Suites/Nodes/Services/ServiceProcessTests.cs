@@ -62,6 +62,9 @@ public sealed class ServiceProcessTests : IDisposable
     [Trait("Category", "Integration")]
     [InlineData("ccr-manager", "without certificates", "--listen", "0.0.0.0:0")]
     [InlineData("ccr-files", "without certificates", "--listen", "0.0.0.0:0")]
+    [InlineData("ccr-files", "'7001' is not a valid listen address: write HOST:PORT", "--listen", "7001")]
+    [InlineData("ccr-location", "'7001' is not a valid listen address: write HOST:PORT", "--listen", "7001")]
+    [InlineData("ccr-files", "'7001' is not a valid listen address", "--listen", "7001", "--check-config")]
     [InlineData("ccr-manager", "set Access:Group", "--access:resolve", "root")]
     [InlineData("ccr-files", "no such user", "--access:group", "root", "--access:begin", "no-such-user")]
     public Task So_it_is_for_the_others(string name, string sentence, params string[] args) =>
