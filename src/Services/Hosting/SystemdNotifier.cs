@@ -21,8 +21,12 @@ public sealed class SystemdNotifier(IHostApplicationLifetime lifetime) : IHosted
     {
         if (SocketPath is { } path)
         {
-            lifetime.ApplicationStarted.Register(() => Tell(path, "READY=1"));
-            lifetime.ApplicationStopping.Register(() => Tell(path, "STOPPING=1"));
+            // STOPPING only ever follows READY, so a start that does not finish sends nothing.
+            lifetime.ApplicationStarted.Register(() =>
+            {
+                Tell(path, "READY=1");
+                lifetime.ApplicationStopping.Register(() => Tell(path, "STOPPING=1"));
+            });
         }
 
         return Task.CompletedTask;

@@ -38,6 +38,7 @@ public sealed class UnfinishedStartTests : IDisposable
         Assert.Contains($"{taken.LocalEndpoint}", error.TrimEnd().Split('\n')[^1], StringComparison.Ordinal);
         Assert.DoesNotContain(" crit: ", error, StringComparison.Ordinal);
         Assert.DoesNotContain([layout.LocationSocket, layout.FilesSocket, layout.ManagerSocket], File.Exists);
+        Assert.Equal(0, systemd.Available); // a supervisor may take any notification for readiness
     }
 
     [Fact]
