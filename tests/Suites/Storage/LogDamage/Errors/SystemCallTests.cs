@@ -38,17 +38,16 @@ public sealed class SystemCallTests : IDisposable
         foreach (string name in Traced.Split(',').Where(name => calls.Exists(call => call.Name == name)))
         {
             int atStart = calls.Count(call => call.Name == name && call.Thread == main);
-            int later = calls.Where(call => call.Name == name && call.Thread != main)
-                .GroupBy(call => call.Thread).Select(thread => thread.Count()).DefaultIfEmpty(0).Max();
+            bool inEveryCommit = calls.Count(call => call.Name == name && call.Thread != main) >= Actions;
             bool changes = !Harmless.Contains(name);
-            List<int> turns = all ? [.. Enumerable.Range(1, atStart)] : later > atStart ? [] : [Math.Max(1, atStart)];
-            turns.AddRange(later > atStart ? [atStart + 1] : []);
+            List<int> turns = all ? [.. Enumerable.Range(1, atStart)] : [Math.Max(1, atStart)];
+            turns.AddRange(inEveryCommit ? [atStart + 1] : []);
             foreach (string error in Errors.Where(
                 error => all || error is "EIO" or "EINTR" || (changes && error is "ENOSPC")))
             {
                 foreach (int turn in turns)
                 {
-                    await RunAsync(name, error, turn);
+                    await RunAsync(name, error, turn, inCommit: inEveryCommit && turn > atStart);
                     cases++;
                 }
             }
@@ -72,7 +71,7 @@ public sealed class SystemCallTests : IDisposable
         return manager.Calls();
     }
 
-    private async Task RunAsync(string call, string error, int turn)
+    private async Task RunAsync(string call, string error, int turn, bool inCommit)
     {
         string what = $"{call}:error={error}:when={turn}";
         string folder = Path.Combine(_folder, $"{call}-{error}-{turn}");
@@ -82,7 +81,8 @@ public sealed class SystemCallTests : IDisposable
         Task driving;
         using (TracedManager manager = new(folder, Traced, what))
         {
-            driving = drive.RunAsync(Actions);
+            // strace counts calls by thread, and any thread may write the log. So a turn can take many commits.
+            driving = drive.RunAsync(Actions, hasBegun: () => !inCommit || manager.Injected().Length > 0);
             await Task.WhenAny(driving, manager.Ended).WaitAsync(Limit);
             bool byItself = !driving.IsCompleted || manager.Ended.IsCompleted;
             if (!byItself)
@@ -91,8 +91,7 @@ public sealed class SystemCallTests : IDisposable
             }
 
             await manager.Ended.WaitAsync(Limit);
-            injected = string.Join('\n', manager.Calls().Select(made => made.Line)
-                .Where(line => line.Contains("INJECTED", StringComparison.Ordinal)));
+            injected = manager.Injected();
             string words = await manager.WordsAsync();
             Judge(what, error, injected, manager.ExitCode, words);
         }
@@ -160,7 +159,8 @@ public sealed class SystemCallTests : IDisposable
             _second = Start("b", _other);
         }
 
-        internal async Task RunAsync(int actions)
+        /// <summary>Closes that many actions. Those that end before <paramref name="hasBegun"/> are extra.</summary>
+        internal async Task RunAsync(int actions, Func<bool>? hasBegun = null)
         {
             await Task.WhenAll(_first.Registered, _second.Registered);
             await using CcrClient client =
@@ -171,7 +171,7 @@ public sealed class SystemCallTests : IDisposable
                 {
                     await using AtomicAction action = await client.TransOpenAsync(["a", "b"]);
                     _told[action.Id] = (await action.TransCloseAsync()).IsCommitted;
-                    done++;
+                    done += hasBegun?.Invoke() == false ? 0 : 1;
                 }
                 catch (Exception lost) when (lost is CcrManagerLostException or CcrRefusedException)
                 {

@@ -33,7 +33,8 @@ internal sealed partial class TracedManager : IDisposable
                 strace.AddRange(["-P", Path.Combine(log, file)]);
             }
 
-            strace.AddRange(["-e", "trace=" + trace]);
+            // With a filter by status, strace prints each call on one line, whatever other threads do meanwhile.
+            strace.AddRange(["-e", "trace=" + trace, "-e", "status=successful,failed"]);
             strace.AddRange(inject is null ? [] : ["-e", "inject=" + inject]);
             words = [.. strace, .. words];
         }
@@ -50,12 +51,16 @@ internal sealed partial class TracedManager : IDisposable
     /// <summary>What it said, once it has ended.</summary>
     internal async Task<string> WordsAsync() => (await _process.WaitAsync()).Text;
 
-    /// <summary>The traced calls, once it has ended.</summary>
+    /// <summary>The calls that have returned so far.</summary>
     internal List<TracedCall> Calls() => File.ReadLines(_trace).Select(line => CallLine().Match(line))
         .Where(match => match.Success)
         .Select(match => new TracedCall(
             int.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture), match.Groups[2].Value, match.Value))
         .ToList();
+
+    /// <summary>The calls that strace has made fail so far, one on each line.</summary>
+    internal string Injected() => string.Join('\n', Calls().Select(call => call.Line)
+        .Where(line => line.Contains("INJECTED", StringComparison.Ordinal)));
 
     /// <summary>SIGTERM, as an operator would.</summary>
     internal async Task StopAsync()
