@@ -9,12 +9,11 @@ public sealed class OldDiskTests
     [Fact]
     public async Task A_backup_that_is_known_to_be_behind_waits_for_an_operator()
     {
-        using Shopping shop = await Shopping.OpenAsync(aloneAfter: "5min");
+        using Shopping shop = await Shopping.OpenAsync(aloneAfter: "5min", every: "1s");
         Cluster cluster = shop.Cluster;
         (WorldMachine tokyo, WorldMachine osaka) = (cluster.Primary, cluster.Backup);
         await TakeSnapshotAsync(shop, osaka);
-        await tokyo.SignalAsync("STOP", "groups/shop/member"); // no checkpoint can repair the backup
-        await tokyo.SignalAsync("STOP", "groups/shop/door");
+        await StallCheckpointsAsync(cluster, tokyo);
         await LoseAsync(osaka);
         await PutBackAsync(cluster, osaka);
         await cluster.KeepBackupAsync();
@@ -62,6 +61,17 @@ public sealed class OldDiskTests
         await machine.SignalAsync("CONT", "ccrctl.pid");
         await shop.GoesOnAsync();
         await shop.GoesOnAsync();
+    }
+
+    /// <summary>
+    /// Afterwards no checkpoint can repair the backup, and none is on its way there. One that failed on its way would
+    /// make the primary continue alone at once. The next periodic checkpoint waits for the stopped door.
+    /// </summary>
+    private static async Task StallCheckpointsAsync(Cluster cluster, WorldMachine primary)
+    {
+        await primary.SignalAsync("STOP", "groups/shop/door");
+        await cluster.UntilAsync(() => primary.Problems().Contains(StatusProblem.Checkpoints), "checkpoints stall");
+        await primary.SignalAsync("STOP", "groups/shop/member");
     }
 
     private static async Task LoseAsync(WorldMachine machine)

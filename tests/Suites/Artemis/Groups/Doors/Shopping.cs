@@ -26,9 +26,10 @@ internal sealed class Shopping : IDisposable
     /// <param name="prepare">Runs before the nodes start.</param>
     /// <param name="image">A machine that gets a real file system of this kind.</param>
     /// <param name="aloneAfter">Replaces the primary's --alone-after.</param>
+    /// <param name="every">The --every of a shop without a part.</param>
     internal static async Task<Shopping> OpenAsync(
         int probeSeconds = 0, bool hasPart = false, bool isSix = false, Func<Cluster, Task>? prepare = null,
-        (string Machine, string Kind)? image = null, string? aloneAfter = null)
+        (string Machine, string Kind)? image = null, string? aloneAfter = null, string? every = null)
     {
         DirectoryInfo folder = Directory.CreateTempSubdirectory("ccr-w");
         NamedFiles.SetRights(folder.FullName, 0x1ED);
@@ -40,9 +41,11 @@ internal sealed class Shopping : IDisposable
             shopping.Cluster.AloneAfter = aloneAfter;
             await (prepare?.Invoke(shopping.Cluster) ?? Task.CompletedTask);
             await (isSix ? UseSixAsync(shopping.Cluster) : Task.CompletedTask);
+            string[] options = every is null ? [] : ["--every", every];
             await (hasPart
                 ? StartInPartsAsync(shopping.Cluster)
-                : shopping.Cluster.StartAsync("--", "/usr/bin/python3", Customers.InShop("app.py"), "8080"));
+                : shopping.Cluster.StartAsync(
+                    [.. options, "--", "/usr/bin/python3", Customers.InShop("app.py"), "8080"]));
             shopping.Customers = new Customers(
                 shopping.Cluster.World.Entry, shopping.Cluster.Address, Cluster.Port, CustomerCount, probeSeconds);
             await shopping.GoesOnAsync();
