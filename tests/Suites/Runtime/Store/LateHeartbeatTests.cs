@@ -27,12 +27,19 @@ public sealed class LateHeartbeatTests(Servers servers, ITestOutputHelper output
         paused.Write(0);
 
         Assert.Equal("transient", await paused.AnswerAsync());
+        int row = 1;
         await Until.TrueAsync(CommitsAsync, "the replica commits again", 60_000);
-        await AssertEndedAsync(2, isThere: true, orders, stock);
+        await Until.TrueAsync(
+            async () => !await orders.HasPreparedAsync() && !await stock.HasPreparedAsync(), "recovery ends", 60_000);
+        await AssertEndedAsync(row, isThere: true, orders, stock);
+        for (int earlier = 2; earlier < row; earlier++)
+        {
+            await AssertEndedAsync(earlier, await orders.HasAsync(earlier), stock);
+        }
 
         async Task<bool> CommitsAsync()
         {
-            paused.Write(2, orders, stock);
+            paused.Write(++row, orders, stock);
             string answer = await paused.AnswerAsync();
             if (answer == "holding")
             {
@@ -40,7 +47,9 @@ public sealed class LateHeartbeatTests(Servers servers, ITestOutputHelper output
                 answer = await paused.AnswerAsync();
             }
 
-            return answer != "transient";
+            // A commit is in doubt if the replica notices its takeover during that commit.
+            Assert.True(answer is "database" or "transient" or "in doubt", answer);
+            return answer == "database";
         }
     }
 
