@@ -4,7 +4,7 @@
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)
 artifacts=${CCR_ARTIFACTS:-$root/artifacts}/pack
-programs=(src/Services/Manager src/Services/Location src/Services/Files src/Node src/Ccrctl)
+programs=(src/Tools/Manager src/Tools/Location src/Tools/Files src/Tools/Node src/Tools/Ccrctl)
 
 usage() {
   cat <<'TEXT'
@@ -42,7 +42,7 @@ publish() {
   find "${programs[@]}" -name '*.csproj' | build publish -r "$1" --self-contained -m:1 "-p:PublishDir=$folder/" \
     -p:DisableTransitiveFrameworkReferenceDownloads=true
   # ASP.NET Core has later versions of some libraries of the node's programs. A publish would compare only file times.
-  find src/Sidecar -name '*.csproj' | build publish -r "$1" --self-contained -m:1 "-p:PublishDir=$folder-sidecar/"
+  find src/Tools/Sidecar -name '*.csproj' | build publish -r "$1" --self-contained -m:1 "-p:PublishDir=$folder-sidecar/"
   cp -af "$folder-sidecar/." "$folder"
   rm -rf "$artifacts"/bin/*/"release_$1" "$folder"/*.xml
   rm -f "$folder/libcoreclrtraceptprovider.so" # optional, and linked with an LTTng that no distribution has any more

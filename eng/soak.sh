@@ -41,11 +41,6 @@ while [ $# -gt 0 ]; do
   esac
   shift
 done
-case $only in # the names of earlier releases
-  teeth) only=mutations ;;
-  hostile-bytes) only=fuzz ;;
-  extra-*) exec eng/test.sh --long --group "${only#extra-}" ;;
-esac
 [[ $minutes =~ ^[1-9][0-9]*$ ]] || { echo "soak: --minutes $minutes is no number of minutes." >&2; exit 2; }
 
 [ "$portion" = 0 ] || [ "$only" = databases ] || [ "$only" = processes ] \

@@ -2,7 +2,7 @@
 const js = require('@eslint/js');
 const globals = require('globals');
 
-const page = ['src/Monitoring/page/**'];
+const page = ['src/CcrManager/Monitoring/page/**'];
 
 module.exports = [
   js.configs.recommended,

@@ -1,11 +1,8 @@
 using System.Buffers.Binary;
 using System.Buffers.Text;
-using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
-
-[assembly: InternalsVisibleTo("Ccr.Http")]
 
 namespace Ccr.Client;
 

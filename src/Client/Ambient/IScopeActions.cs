@@ -2,7 +2,7 @@ using System.Transactions;
 
 namespace Ccr.Client;
 
-/// <summary>Maps .NET's transactions to Ccr's. The implementation is AmbientScopes in Ccr.SystemTransactions.</summary>
+/// <summary>Maps .NET's transactions to Ccr's. The implementation is AmbientScopes in Ccr.Runtime.</summary>
 internal interface IScopeActions
 {
     /// <summary>The action of a scope, which is begun if necessary. Null if Ccr is not running.</summary>

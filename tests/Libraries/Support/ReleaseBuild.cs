@@ -23,9 +23,9 @@ public static class ReleaseBuild
         git cat-file -e "$commit^{commit}" || exit 99
         mkdir -p "$copy" && exec 9>"$copy/lock" && flock 9 && exec >>"$copy/build.log" 2>&1
         [ -f "$copy/unpacked" ] || { git archive "$commit" | tar -x -C "$copy" && touch "$copy/unpacked"; }
-        sources=$commit$([ -z "$current" ] || cat "$project"/*.cs* | cksum)
+        sources=$commit$([ -z "$current" ] || cat "$project"/*.cs | cksum)
         [ "$(cat "$copy/$project/built")" != "$sources" ] || exit 0
-        [ -z "$current" ] || { rm -rf "${copy:?}/$project" && cp -r --parents "$project" "$copy"; }
+        [ -z "$current" ] || { rm -f "$copy/$project"/*.cs && cp "$project"/*.cs "$copy/$project"; }
         . eng/compiler-settings.sh && cd "$copy"
         printf '<Solution>%s</Solution>' "$(printf '<Project Path="%s" />' src/Node/*.csproj src/Ccrctl/*.csproj \
           src/Services/Manager/*.csproj src/Services/Location/*.csproj src/Services/Files/*.csproj)" >programs.slnx
@@ -39,7 +39,7 @@ public static class ReleaseBuild
     /// <param name="commit">The release.</param>
     /// <param name="project">The project's directory: "src/Node".</param>
     /// <param name="assembly">The file that it builds.</param>
-    /// <param name="isCurrent">True: the program's current source, with the libraries of the release.</param>
+    /// <param name="isCurrent">True: the program's current source, with the project of the release.</param>
     public static async Task<string> OfAsync(string commit, string project, string assembly, bool isCurrent = false)
     {
         string copy = await BuildAsync(commit, project, isCurrent);

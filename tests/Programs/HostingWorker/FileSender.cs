@@ -1,4 +1,3 @@
-#if MESSAGES
 using System.Text;
 using Ccr.Messaging;
 
@@ -16,4 +15,3 @@ internal sealed class FileSender(string path) : IMessageSender
         return [];
     }
 }
-#endif

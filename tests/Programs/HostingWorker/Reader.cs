@@ -1,4 +1,3 @@
-#if SNAPSHOTS
 using System.Data.Common;
 
 namespace Ccr;
@@ -22,4 +21,3 @@ internal static class Reader
         }
     }
 }
-#endif

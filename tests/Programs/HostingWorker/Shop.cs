@@ -1,4 +1,3 @@
-#if CLUSTER
 using System.Data.Common;
 using System.Transactions;
 using Microsoft.Extensions.Configuration;
@@ -98,4 +97,3 @@ internal sealed class Shop(CcrRuntime ccr, int firstRow)
         scope.Complete();
     }
 }
-#endif

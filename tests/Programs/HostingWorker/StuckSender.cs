@@ -1,4 +1,3 @@
-#if MESSAGES
 using Ccr.Messaging;
 
 namespace Ccr;
@@ -15,4 +14,3 @@ internal sealed class StuckSender : IMessageSender
         return new TaskCompletionSource<IReadOnlyList<RejectedMessage>>().Task;
     }
 }
-#endif

@@ -45,7 +45,7 @@ public sealed partial class DocumentationTests
     public void Commands_of_ccrctl_that_a_reader_is_told_of_are_there()
     {
         string commands = string.Concat(
-            Repository.CSharp.Where(f => f.IsIn("src/Ccrctl/Commands")).Select(f => f.Text));
+            Repository.CSharp.Where(f => f.IsIn("src/Tools/Ccrctl/Commands")).Select(f => f.Text));
         Finding.None(
             from file in Repository.Files
             where Path.GetExtension(file.Path) == ".md" || (Path.GetExtension(file.Path) == ".cs" && file.IsIn("src"))

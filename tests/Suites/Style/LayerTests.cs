@@ -5,34 +5,50 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 namespace Ccr.Style.Tests;
 
 /// <summary>
-/// The directories of these projects are layers: code may use the types of its own layer and of earlier ones. A
-/// project's layers share one namespace, so the compiler tells which type a name means.
+/// The directories of these projects are layers: code may use the types of its own layer and of earlier ones. Layers
+/// can share a namespace, so the compiler tells which type a name means.
 /// </summary>
 [Trait("Category", "Integration")]
 public sealed class LayerTests
 {
     private const string Usings = "global using System; global using System.Collections.Generic; "
         + "global using System.IO; global using System.Linq; global using System.Threading; "
-        + "global using System.Threading.Tasks;";
+        + "global using System.Threading.Tasks; global using Ccr.Os;";
 
-    public static TheoryData<string, string> Projects => new()
+    /// <summary>A layer is a directory, without those below it that are layers too. "." is the project's own.</summary>
+    private static readonly Dictionary<string, string> Layers = new()
     {
-        { "src/Artemis", "Storage Checkpoints Doors Replication MultiNode Hosting" },
-        {
-            "src/Resources/Databases",
-            "Common Engines Failovers Catalog Recovery Cleanup LogStore Messages Snapshots Hosting"
-        },
+        ["src/Core"] = "Protocol AtomicActions Osi",
+        ["src/Common"] = "OperatingSystem Transport Time Utilities Settings Health PrivateApi Watching",
+        ["src/CcrManager"] = "AtomicActionLog Manager Monitoring",
+        ["src/Databases"] = "Contracts Branches Engines Recovery/Failovers Recovery/Catalog Recovery Recovery/Cleanup "
+            + "LogStore Messages Snapshots Hosting",
+        ["src/Runtime"] = "SystemTransactions .",
+        ["src/Artemis"] = "Storage Checkpoints Doors Replication MultiNode Hosting",
     };
 
-    [Theory]
-    [MemberData(nameof(Projects))]
-    public void Every_file_is_in_a_layer_and_every_layer_has_files(string project, string layers) => Assert.Equal(
-        layers.Split(' ').Order(), Sources(project).Select(file => file.FilePath.Split('/')[0]).Distinct().Order());
+    public static TheoryData<string> Projects => [.. Layers.Keys];
 
     [Theory]
     [MemberData(nameof(Projects))]
-    public void No_layer_uses_a_type_of_a_later_one(string project, string layers) =>
-        Assert.Empty(UpwardUses(Sources(project), layers.Split(' ')));
+    public void Every_file_is_in_a_layer_and_every_layer_has_files(string project)
+    {
+        string[] layers = Layers[project].Split(' ');
+
+        Assert.Equal(
+            Enumerable.Range(0, layers.Length),
+            Sources(project).Select(file => LayerOf(file, layers)).Distinct().Order());
+    }
+
+    /// <summary>DatabaseKindTests judges the uses of an engine.</summary>
+    [Theory]
+    [MemberData(nameof(Projects))]
+    public void No_layer_uses_a_type_of_a_later_one(string project) => KnownExceptions.AreAllOf(
+        "layers",
+        from use in UpwardUses(Sources(project), Layers[project].Split(' '))
+        where use.Declared.Split('/') is not ["Engines", _, _, ..]
+        select $"{project}/{use.File} {use.Name}",
+        within: project);
 
     [Fact]
     public void An_upward_use_is_found_and_a_member_of_the_same_name_is_not()
@@ -49,8 +65,8 @@ public sealed class LayerTests
 
         Assert.Equal(
             [
-                "Storage/Low.cs uses High of Doors/High.cs", "Storage/Quiet.cs uses Shout of Doors/Loud.cs",
-                "Storage/Split.cs uses Split of Doors/High.cs",
+                new("Storage/Low.cs", "High", "Doors/High.cs"), new("Storage/Quiet.cs", "Shout", "Doors/Loud.cs"),
+                new("Storage/Split.cs", "Split", "Doors/High.cs"),
             ],
             UpwardUses(sources, ["Storage", "Doors"]));
     }
@@ -69,25 +85,30 @@ public sealed class LayerTests
         select MetadataReference.CreateFromFile(path);
 
     /// <summary>Binding is slow, so it is done only for names that a later layer declares.</summary>
-    private static IEnumerable<string> UpwardUses(SyntaxTree[] sources, string[] layers)
+    private static IEnumerable<Use> UpwardUses(SyntaxTree[] sources, string[] layers)
     {
         CSharpCompilation compilation = CSharpCompilation.Create(
             "layers", [.. sources, Parse("usings", Usings)], References());
+        Dictionary<SyntaxTree, int> rank = sources.ToDictionary(file => file, file => LayerOf(file, layers));
         ILookup<string, int> declared = sources.SelectMany(file => file.GetRoot().DescendantNodes())
-            .Select(node => (Name: NameReachedBy(node), Layer: LayerOf(node.SyntaxTree)))
+            .Select(node => (Name: NameReachedBy(node), Layer: rank[node.SyntaxTree]))
             .Where(one => one.Name is not null).ToLookup(one => one.Name!, one => one.Layer);
         return (
             from file in sources
             let model = compilation.GetSemanticModel(file)
             from token in file.GetRoot().DescendantTokens()
-            where token.IsKind(SyntaxKind.IdentifierToken) && declared[token.Text].Any(layer => layer > LayerOf(file))
+            where token.IsKind(SyntaxKind.IdentifierToken) && declared[token.Text].Any(layer => layer > rank[file])
             from symbol in SymbolsOf(model, token.Parent!)
             from place in symbol.Locations
-            where place.SourceTree is { } other && LayerOf(other) > LayerOf(file)
-            select $"{file.FilePath} uses {token.Text} of {place.SourceTree!.FilePath}").Distinct();
-
-        int LayerOf(SyntaxTree file) => Array.IndexOf(layers, file.FilePath.Split('/')[0]);
+            where place.SourceTree is { } other && rank[other] > rank[file]
+            select new Use(file.FilePath, token.Text, place.SourceTree!.FilePath)).Distinct();
     }
+
+    /// <summary>The position of the innermost layer that holds the file, or -1.</summary>
+    private static int LayerOf(SyntaxTree file, string[] layers) => Array.IndexOf(
+        layers,
+        layers.Where(layer => layer == "." || file.FilePath.StartsWith($"{layer}/", StringComparison.Ordinal))
+            .MaxBy(layer => layer.Length));
 
     /// <summary>Code reaches another layer by naming a type, or by calling an extension method.</summary>
     private static string? NameReachedBy(SyntaxNode node) => node switch
@@ -104,4 +125,6 @@ public sealed class LayerTests
         SymbolInfo used = model.GetSymbolInfo(node);
         return new[] { used.Symbol, model.GetDeclaredSymbol(node) }.OfType<ISymbol>().Concat(used.CandidateSymbols);
     }
+
+    private sealed record Use(string File, string Name, string Declared);
 }

@@ -6,20 +6,17 @@ namespace Ccr.Style.Tests;
 /// <summary>Arrows between projects and between ASN.1 modules point down only (docs/ARCHITECTURE.md).</summary>
 public sealed partial class LayoutTests
 {
-    /// <summary>The layers of src; a project references only layers above its own in this list.</summary>
+    /// <summary>The folders of src. A project references only projects of earlier rows.</summary>
     private static readonly string[][] Layers =
     [
-        ["src/Protocol", "src/Asn1", "src/OperatingSystem", "src/Analyzers", "src/Usings"],
-        ["src/AtomicActions", "src/Osi", "src/Transport"],
-        ["src/AtomicActionLog", "src/Client"],
-        ["src/CcrManager", "src/LocationServer", "src/Resources/Files", "src/Resources/Xa", "src/Http"],
-        ["src/Monitoring", "src/Artemis", "src/Grpc", "src/EntityFrameworkCore"],
-        ["src/SystemTransactions", "src/Services/Hosting", "src/Services/Endpoints", "src/Resources/Databases"],
-        ["src/Cluster"],
-        ["src/Ccrctl", "src/Services/Manager", "src/Services/Location", "src/Services/Files", "src/Services/"],
-        ["src/Runtime"],
-        ["src/Hosting", "src/Node", "src/Etcd", "src/Wolverine", "src/Cap", "src/RabbitMq", "src/Testing"],
-        ["src/Sidecar"],
+        ["Core"], ["Common"], ["Client"], ["CcrManager"], ["LocationServer"], ["Files"], ["Databases"], ["Cluster"],
+        ["Runtime"], ["Artemis"],
+        ["Integrations/Analyzers", "Integrations/Http", "Integrations/EntityFrameworkCore"],
+        ["Integrations/Grpc", "Integrations/Ccr", "Integrations/Etcd", "Integrations/Testing"],
+        ["Integrations/Cap", "Integrations/RabbitMq", "Integrations/Wolverine"],
+        ["Tools/Asn1", "Tools/Endpoints", "Tools/Hosting"],
+        ["Tools/Ccrctl", "Tools/Files", "Tools/Location", "Tools/Manager"],
+        ["Tools/Node", "Tools/Sidecar"],
     ];
 
     /// <summary>A module imports only from those before it.</summary>
@@ -55,12 +52,35 @@ public sealed partial class LayoutTests
         select $"{project.Path}: may not reference {reference}");
 
     [Fact]
+    public void One_list_grants_access_to_internals() => Finding.None(
+        from file in Repository.Files
+        where Path.GetExtension(file.Path) is ".cs" or ".csproj" or ".props" or ".targets"
+        where file.Path != "eng/Internals.targets" && Grant().IsMatch(file.Text)
+        select $"{file.Path}: add the assembly to eng/Internals.targets");
+
+    [Fact]
+    public void No_sample_has_access_to_internals()
+    {
+        string list = Repository.Files.Single(f => f.Path == "eng/Internals.targets").Text;
+        string[] friends = [.. XDocument.Parse(list).Descendants().Attributes("Include")
+            .SelectMany(names => names.Value.Split(';'))];
+
+        Assert.Contains("Ccr.Client", friends);
+        Assert.DoesNotContain(friends, name => name.Contains("samples", StringComparison.Ordinal));
+        Assert.Empty(friends.Intersect(
+            from project in Projects
+            where project.IsIn("samples")
+            select XDocument.Parse(project.Text).Descendants("AssemblyName").SingleOrDefault()?.Value
+                ?? Path.GetFileNameWithoutExtension(project.Path)));
+    }
+
+    [Fact]
     public void One_folder_of_the_product_calls_the_operating_system() => Finding.None(
         from file in Repository.Files
-        where file.IsIn("src") && !file.IsIn("src/OperatingSystem")
+        where file.IsIn("src") && !file.IsIn("src/Common/OperatingSystem")
             && (file.Text.Contains("[LibraryImport(", StringComparison.Ordinal)
                 || file.Text.Contains("[DllImport(", StringComparison.Ordinal))
-        select $"{file.Path}: let src/OperatingSystem make this call, behind a promise in words");
+        select $"{file.Path}: let src/Common/OperatingSystem make this call, behind a promise in words");
 
     [Fact]
     public void The_solution_holds_every_project()
@@ -87,15 +107,15 @@ public sealed partial class LayoutTests
     [Fact]
     public void An_upward_reference_would_be_found()
     {
-        Assert.True(LayerOf("src/CcrManager") > LayerOf("src/Protocol"));
-        Assert.True(LayerOf("src/Services/Whatever") > LayerOf("src/Client"));
+        Assert.True(LayerOf("src/CcrManager") > LayerOf("src/Core"));
+        Assert.True(LayerOf("src/Tools/Node") > LayerOf("src/Client"));
         Assert.True(LayerOf("src/Unknown") < 0);
     }
 
     private static string FolderOf(SourceFile project) => Path.GetDirectoryName(project.Path)!.Replace('\\', '/');
 
-    private static int LayerOf(string folder) => Array.FindIndex(Layers, layer => layer.Any(
-        l => l == folder || (l.EndsWith('/') && folder.StartsWith(l, StringComparison.Ordinal))));
+    private static int LayerOf(string folder) =>
+        Array.FindIndex(Layers, layer => layer.Any(name => folder == $"src/{name}"));
 
     private static IEnumerable<string> ReferencesOf(SourceFile project) => XDocument.Parse(project.Text)
         .Descendants("ProjectReference")
@@ -104,6 +124,9 @@ public sealed partial class LayoutTests
 
     [GeneratedRegex(@"^(?<name>[A-Z][\w-]*)\s*(\{[^}]*\}\s*)?DEFINITIONS", RegexOptions.Multiline)]
     private static partial Regex ModuleHead();
+
+    [GeneratedRegex(@"(<|assembly: )InternalsVisibleTo\b")]
+    private static partial Regex Grant();
 
     [GeneratedRegex(@"\bIMPORTS\b[^;]*;")]
     private static partial Regex Imports();

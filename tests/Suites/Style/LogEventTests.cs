@@ -52,7 +52,7 @@ public sealed partial class LogEventTests
     public void Every_kind_of_problem_has_a_section()
     {
         string page = TextOf("docs/TROUBLESHOOTING.md");
-        MatchCollection kinds = Constant().Matches(TextOf("src/Client/Health/ProblemKinds.cs"));
+        MatchCollection kinds = Constant().Matches(TextOf("src/Common/Health/ProblemKinds.cs"));
 
         Assert.NotEmpty(kinds);
         Assert.All(kinds, kind => Assert.Matches($"(?im)^#+ {kind.Groups[1].Value.Replace('-', '.')}$", page));

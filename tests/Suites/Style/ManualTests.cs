@@ -38,10 +38,9 @@ public sealed class ManualTests
     public void What_a_tool_has_left_is_found(string path, string text) =>
         Assert.Single(ManualRules.Check([new SourceFile(path, text)]));
 
-    /// <summary>src/Client, src/Resources/Xa; null for a file in src itself.</summary>
+    /// <summary>Such as src/Client; null for a file in src itself.</summary>
     private static string? FolderOfSrc(SourceFile file) => file.Path.Split('/') switch
     {
-        ["src", "Resources", string resource, _, ..] => $"src/Resources/{resource}",
         ["src", string folder, _, ..] => $"src/{folder}",
         _ => null,
     };

@@ -9,25 +9,25 @@ public sealed partial class MessageTests
     private static readonly string[] Exceptions =
     [
         // The one function that removes a full stop, and the operating system's texts below it.
-        "src/Protocol/Printable.cs",
-        "src/OperatingSystem/SystemError.cs",
+        "src/Core/Protocol/Printable.cs",
+        "src/Common/OperatingSystem/SystemError.cs",
 
         // Servers and libraries that use one code for several errors.
-        "src/Ccrctl/CommandLine.cs",
+        "src/Tools/Ccrctl/CommandLine.cs",
         "src/Client/Actions/DatabaseErrors.cs",
         "src/Cluster/Etcd/",
-        "src/Grpc/CallEnd.cs",
-        "src/Resources/Xa/Drivers/UsualDriver.cs",
-        "src/Resources/Xa/MySql/MySqlDialect.Refusals.cs",
-        "src/Resources/Xa/MySql/MySqlDialect.cs",
-        "src/Resources/Xa/PostgreSql/PostgreSqlDialect.Deciding.cs",
-        "src/Resources/Xa/PostgreSql/PostgreSqlDialect.Refusals.cs",
+        "src/Integrations/Grpc/CallEnd.cs",
+        "src/Databases/Engines/UsualDriver.cs",
+        "src/Databases/Engines/MySql/MySqlDialect.Refusals.cs",
+        "src/Databases/Engines/MySql/MySqlDialect.cs",
+        "src/Databases/Engines/PostgreSql/PostgreSqlDialect.Deciding.cs",
+        "src/Databases/Engines/PostgreSql/PostgreSqlDialect.Refusals.cs",
 
         // Phrases that released nodes send in place of a code (docs/WIRE.md).
         "src/Artemis/Checkpoints/Server/CheckpointLock.cs",
-        "src/Ccrctl/Commands/DatabaseCommands.cs",
-        "src/Client/Watching/FailureReason.cs",
-        "src/Resources/Xa/Application/Registration.cs",
+        "src/Tools/Ccrctl/Commands/DatabaseCommands.cs",
+        "src/Common/Watching/FailureReason.cs",
+        "src/Databases/Branches/Application/Registration.cs",
         "src/Runtime/Running/RecoveryProbe.cs",
     ];
 

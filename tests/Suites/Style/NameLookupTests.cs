@@ -42,7 +42,7 @@ public sealed partial class NameLookupTests
             let places = found.Where(one => one.Class == name).Select(one => one.Place).ToArray()
             where places.Length != Allowed.GetValueOrDefault(name)
             select $"{name} has {places.Length} lookups ({string.Join(", ", places)}), and may have "
-                + $"{Allowed.GetValueOrDefault(name)}: add the member to src/Client/PrivateApi/Table, and use that");
+                + $"{Allowed.GetValueOrDefault(name)}: add the member to src/Common/PrivateApi/Table, and use that");
     }
 
     [Fact]
@@ -51,12 +51,12 @@ public sealed partial class NameLookupTests
         LookupsIn(typeof(LookupExamples).Assembly.Location).Where(one => one.Class == nameof(LookupExamples))
             .Select(one => one.Place).Distinct());
 
-    /// <summary>The analyzers and the source generator run in the compiler, and not in a program.</summary>
+    /// <summary>The analyzers run in the compiler, and not in a program.</summary>
     private static IEnumerable<string> ProductFiles() =>
         from project in Directory.GetFiles($"{ThisBuild.RepositoryRoot}src", "*.csproj", SearchOption.AllDirectories)
         let name = Path.GetFileNameWithoutExtension(project)
         let named = AssemblyName().Match(File.ReadAllText(project))
-        where name is not ("Ccr.Analyzers" or "Ccr.Usings")
+        where name != "Ccr.Analyzers"
         select ThisBuild.OutputOf(name, $"{(named.Success ? named.Groups[1].Value : name)}.dll");
 
     private static List<(string Class, string Place)> LookupsIn(string file)

@@ -1,10 +1,10 @@
 namespace Ccr.Style.Tests;
 
-/// <summary>Each project uses the private members of other libraries in one directory.</summary>
+/// <summary>Each project uses the private members of other libraries only in directories named PrivateApi.</summary>
 public sealed class PrivateApiTests
 {
     /// <summary>It compiles Ccr's own methods.</summary>
-    private const string Warmup = "src/Client/JitWarmup.cs";
+    private const string Warmup = "src/Common/Utilities/JitWarmup.cs";
 
     private static readonly string[] Means = ["BindingFlags.NonPublic", "[UnsafeAccessor("];
 
@@ -14,5 +14,5 @@ public sealed class PrivateApiTests
         where file.IsIn("src") && file.Path != Warmup && !file.Path.Contains("/PrivateApi/", StringComparison.Ordinal)
         from line in Enumerable.Range(0, file.Lines.Length)
         where Means.Any(text => file.Lines[line].Contains(text, StringComparison.Ordinal))
-        select $"{file.At(line)}: add the member to src/Client/PrivateApi/Table, and use that");
+        select $"{file.At(line)}: add the member to src/Common/PrivateApi/Table, and use that");
 }

@@ -44,7 +44,7 @@ internal sealed class SeededTree(string repository, string root)
             }
         }
 
-        seeded["src/Protocol/Mutant.cs"] = Switches(faults);
+        seeded["src/Core/Protocol/Mutant.cs"] = Switches(faults);
         HashSet<string> wanted = new(StringComparer.Ordinal);
         foreach (string path in Sources().Concat(seeded.Keys).Distinct(StringComparer.Ordinal))
         {

@@ -8,7 +8,7 @@ public sealed class DoorTests
     public async Task Two_terminals_that_build_at_the_same_time_both_come_up()
     {
         using Checkout fresh = new("ccr", "eng/changed.sh", "eng/build.sh", "eng/compiler-settings.sh");
-        fresh.Write("src/Node/Ccr.Node.csproj", "<AssemblyName>ccr-node</AssemblyName>");
+        fresh.Write("src/Tools/Node/Ccr.Node.csproj", "<AssemblyName>ccr-node</AssemblyName>");
         fresh.Stand("dotnet", """
             case $1 in
               --list-sdks) echo '10.0.100 [/usr/share/dotnet/sdk]' ;;

@@ -17,14 +17,14 @@ internal static class Programs
     public static Task<ProcessResult> RunAsync(string folder, string workingFolder, params string[] args) =>
         (Command(folder, workingFolder, args) with { Input = "" }).RunAsync(expected: null);
 
-    /// <summary>The command for a program of src.</summary>
+    /// <summary>The command for a program of src/Tools.</summary>
     public static TestCommand Command(string folder, string workingFolder, params string[] args) =>
         new(["dotnet", PathOf(folder), .. args]) { Directory = workingFolder, Pipes = Pipes.All, Limit = Limit };
 
     /// <summary>bin/PROJECT/CONFIGURATION/ASSEMBLY.dll, beside bin/Ccr.Walkthroughs/CONFIGURATION.</summary>
     public static string PathOf(string folder)
     {
-        string directory = Path.Combine(Root, folder == "Demo" ? "demo/Program" : $"src/{folder}");
+        string directory = Path.Combine(Root, folder == "Demo" ? "demo/Program" : $"src/Tools/{folder}");
         string project = Directory.GetFiles(directory, "*.csproj").Single();
         Match assembly = Regex.Match(File.ReadAllText(project), "<AssemblyName>(.*)</AssemblyName>");
         return ThisBuild.OutputOf(Path.GetFileNameWithoutExtension(project), assembly.Groups[1].Value + ".dll");

@@ -21,7 +21,7 @@ public sealed class CloneTests : IDisposable
             umask 077
             git clone -q 'file://{Checkout.Root}' 'my ccr'
             {Checkout.CarryChangesTo("my ccr")}
-            TZ=Asia/Tokyo 'my ccr/ccr' pack 'my packages' {(Checkout.IsSoak ? "" : "src/Resources/Files")}
+            TZ=Asia/Tokyo 'my ccr/ccr' pack 'my packages' {(Checkout.IsSoak ? "" : "src/Files")}
             CCR_ARTIFACTS=~/'my ccr/artifacts/pack' dotnet msbuild 'my ccr/src/Artemis' -t:MakeJacket
             cmp 'my ccr/artifacts/pack/obj/jacket/libjacket.so' '{Checkout.Artifacts}/pack/obj/jacket/libjacket.so'
             """);
@@ -49,13 +49,13 @@ public sealed class CloneTests : IDisposable
             """);
         Shell app = _user.Project("app", "", "Console.WriteLine(new Ccr.Resources.Files.CcrFiles());");
         string printed = await app.RunAsync("""
-            dotnet add reference ../ccr/src/Resources/Files
+            dotnet add reference ../ccr/src/Files
             dotnet run
             """);
         Assert.EndsWith("Ccr.Resources.Files.CcrFiles", printed, StringComparison.Ordinal);
 
         // A member that is gone and a value that has changed, in a package with a new id.
-        (int code, printed) = await _user.In("ccr/src/Resources/Files").TryAsync("""
+        (int code, printed) = await _user.In("ccr/src/Files").TryAsync("""
             git ls-files '*.cs' | xargs sed -i 's/ReplaceTextAsync/PutTextAsync/; s/\(int PartOctetsMax =\)/\1 1 +/'
             dotnet build -v q --no-restore --no-dependencies -p:RunAnalyzers=true
             """);

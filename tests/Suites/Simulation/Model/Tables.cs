@@ -16,7 +16,7 @@ internal static class Tables
     public static string Header()
     {
         var text = new StringBuilder();
-        text.AppendLine("/* Written from src/Protocol/Machine by the model's tests: not edited by hand.");
+        text.AppendLine("/* Written from src/Core/Protocol/Machine by the model's tests: not edited by hand.");
         text.AppendLine("   A word is a cell: verdict in bits 30 and up, next state in bits 24 to 29, actions. */");
         text.AppendLine("enum { V_Do, V_Drop, V_ProtocolError, V_Impossible };");
         Side<SuperiorState, SuperiorEvent, SuperiorAction>(

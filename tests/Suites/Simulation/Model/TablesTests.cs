@@ -14,7 +14,7 @@ public sealed class TablesTests
         }
 
         Assert.True(File.Exists(path) && File.ReadAllText(path) == header,
-            "The tables of src/Protocol/Machine were changed: run this test with CCR_MODEL_WRITE=tables, and commit "
+            "src/Core/Protocol/Machine has changed: run this test with CCR_MODEL_WRITE=tables, and commit "
             + "tests/Suites/Simulation/Model/Promela/tables.h with them.");
     }
 }

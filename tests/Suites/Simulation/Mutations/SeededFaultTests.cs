@@ -13,7 +13,7 @@ public sealed class SeededFaultTests
         try
         {
             new SeededTree(Checkout, folder).Write(faults);
-            string switches = File.ReadAllText(Path.Combine(folder, "tree", "src", "Protocol", "Mutant.cs"));
+            string switches = File.ReadAllText(Path.Combine(folder, "tree/src/Core/Protocol/Mutant.cs"));
             Assert.All(faults, fault => Assert.Contains($" {fault.Switch} =", switches, StringComparison.Ordinal));
             Assert.True(faults.Count >= 40, $"there are {faults.Count} seeded faults");
         }

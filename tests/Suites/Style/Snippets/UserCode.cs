@@ -6,7 +6,7 @@ using Microsoft.CodeAnalysis.Diagnostics;
 
 namespace Ccr.Snippets;
 
-/// <summary>Compiles C# as a web project does that has Ccr's packages, but without the source generator.</summary>
+/// <summary>Compiles C# as a web project does that has Ccr's packages.</summary>
 internal static class UserCode
 {
     private static readonly string[] UsualUsings =

@@ -72,7 +72,8 @@ internal sealed class RewritingContext : AssemblyLoadContext
     {
         foreach (FieldDefinition field in type.Fields)
         {
-            field.IsInitOnly &= !SimulatedProcess.Statics.Contains((type.Namespace, type.Name, field.Name));
+            field.IsInitOnly &=
+                !SimulatedProcess.Statics.Any(one => one.Type == type.FullName && one.Field == field.Name);
         }
 
         foreach (Instruction call in type.Methods.Where(one => one.HasBody).SelectMany(one => one.Body.Instructions))

@@ -8,15 +8,15 @@ internal sealed class SimulatedProcess(string name)
     /// <summary>The static fields that hold state, and not a cache. A seed does not repeat if one is missing.</summary>
     public static readonly (string Assembly, string Type, string Field)[] Statics =
     [
-        ("Ccr.SystemTransactions", "AmbientScopes", "s_live"),
-        ("Ccr.Resources.Xa", "OpenTransaction", "ByOwner"),
-        ("Ccr.Resources.Xa", "WaitMonitor", "Detector"),
-        ("Ccr.Resources.Xa", "WaitMonitor", "s_detecting"),
-        ("Ccr.Resources.Xa", "WaitMonitor", "s_isRunning"),
-        ("Ccr.Resources.Xa", "Registration", "Entries"),
-        ("Ccr.Resources.Xa", "Registration", "Deciding"),
-        ("Ccr.CcrManager", "MetricSources", "s_sources"),
-        ("Ccr.Transport", "OwnListeners", "s_listeners"),
+        ("Ccr.Runtime", "Ccr.SystemTransactions.AmbientScopes", "s_live"),
+        ("Ccr.Databases", "Ccr.Resources.Xa.OpenTransaction", "ByOwner"),
+        ("Ccr.Databases", "Ccr.Resources.Xa.WaitMonitor", "Detector"),
+        ("Ccr.Databases", "Ccr.Resources.Xa.WaitMonitor", "s_detecting"),
+        ("Ccr.Databases", "Ccr.Resources.Xa.WaitMonitor", "s_isRunning"),
+        ("Ccr.Databases", "Ccr.Resources.Xa.Registration", "Entries"),
+        ("Ccr.Databases", "Ccr.Resources.Xa.Registration", "Deciding"),
+        ("Ccr.CcrManager", "Ccr.CcrManager.MetricSources", "s_sources"),
+        ("Ccr.Common", "Ccr.Transport.OwnListeners", "s_listeners"),
     ];
 
     private static FieldInfo[]? s_fields;
@@ -37,7 +37,7 @@ internal sealed class SimulatedProcess(string name)
 
     private static FieldInfo[] Fields => s_fields ??=
     [
-        .. Statics.Select(one => Type.GetType($"{one.Assembly}.{one.Type}, {one.Assembly}", throwOnError: true)!
+        .. Statics.Select(one => Type.GetType($"{one.Type}, {one.Assembly}", throwOnError: true)!
             .GetField(one.Field, BindingFlags.Static | BindingFlags.NonPublic)
             ?? throw new MissingFieldException(one.Type, one.Field)),
     ];

@@ -11,6 +11,9 @@ namespace Ccr.Fuzz.Fuzzing;
 /// </summary>
 internal sealed class Instrumentation : IDisposable
 {
+    private static readonly string[] Namespaces =
+        ["Ccr.Protocol.", "Ccr.Transport.", "Ccr.AtomicActionLog.", "Ccr.Osi."];
+
     private readonly DefaultAssemblyResolver _resolver = new();
     private readonly AssemblyDefinition _targets;
     private readonly FieldDefinition _hits;
@@ -55,12 +58,15 @@ internal sealed class Instrumentation : IDisposable
         _resolver.Dispose();
     }
 
+    private static bool Decodes(TypeDefinition type) =>
+        Namespaces.Any(name => type.FullName.StartsWith(name, StringComparison.Ordinal));
+
     private void Rewrite(string from, string to)
     {
         using AssemblyDefinition assembly = AssemblyDefinition.ReadAssembly(
             from, new ReaderParameters { AssemblyResolver = _resolver });
         FieldReference hits = assembly.MainModule.ImportReference(_hits);
-        foreach (MethodDefinition method in assembly.MainModule.GetTypes().SelectMany(t => t.Methods))
+        foreach (MethodDefinition method in assembly.MainModule.GetTypes().Where(Decodes).SelectMany(t => t.Methods))
         {
             // Static constructors run once; what they do is not of the input.
             if (method.HasBody && !method.IsConstructor || method is { HasBody: true, IsStatic: false })

@@ -7,7 +7,7 @@ namespace Ccr.Fuzz.Fuzzing;
 /// <summary>The decoders with counters in them, loaded beside the ones that everybody else uses.</summary>
 internal sealed class InstrumentedDecoders : IDisposable
 {
-    private static readonly string[] Rewritten = ["Ccr.Protocol", "Ccr.Transport", "Ccr.AtomicActionLog", "Ccr.Osi"];
+    private static readonly string[] Rewritten = ["Ccr.Core", "Ccr.Common", "Ccr.CcrManager"];
 
     private readonly DirectoryInfo _folder;
 

@@ -4,16 +4,14 @@ namespace Ccr.Protocol.Tests.Architecture;
 
 /// <summary>
 /// The protocol and the core do no I/O, have no threads, ask no clock and draw no lots (docs/ARCHITECTURE.md): by
-/// what their assemblies refer to, so that no analyzer has to be believed.
+/// what their assembly refers to, so that no analyzer has to be believed.
 /// </summary>
 public sealed partial class SansIoTests
 {
-    public static TheoryData<string> Assemblies => ["Ccr.Protocol.dll", "Ccr.AtomicActions.dll"];
-
-    [Theory, MemberData(nameof(Assemblies))]
-    public void The_core_refers_to_nothing_of_the_outside(string assembly)
+    [Fact]
+    public void The_core_refers_to_nothing_of_the_outside()
     {
-        IReadOnlyList<string> names = AssemblyReferences.Of(Path.Combine(AppContext.BaseDirectory, assembly));
+        IReadOnlyList<string> names = AssemblyReferences.Of(Path.Combine(AppContext.BaseDirectory, "Ccr.Core.dll"));
         Assert.Contains("System.Object::.ctor", names);
         Assert.DoesNotContain(names, name => Outside().IsMatch(name));
     }

@@ -12,7 +12,7 @@ internal static partial class StateTablesPage
     private const string Head = """
         # State tables
 
-        This page is generated from `src/Protocol/Machine`. After a change there, regenerate it with:
+        This page is generated from `src/Core/Protocol/Machine`. After a change there, regenerate it with:
 
             CCR_WRITE_PAGE=state-tables ./ccr test --group Core/Protocol
 
@@ -29,7 +29,7 @@ internal static partial class StateTablesPage
 
     /// <summary>Where the page is in this checkout.</summary>
     public static string Path { get; } =
-        System.IO.Path.Combine(ThisBuild.RepositoryRoot, "src/Protocol/Machine/README.md");
+        System.IO.Path.Combine(ThisBuild.RepositoryRoot, "src/Core/Protocol/Machine/README.md");
 
     /// <summary>What it has to say.</summary>
     public static string Text()
@@ -47,7 +47,7 @@ internal static partial class StateTablesPage
         where TAction : struct, Enum
     {
         string source = File.ReadAllText(
-            $"{ThisBuild.RepositoryRoot}src/Protocol/Machine/{typeof(TState).Name[..^5]}Machine.cs");
+            $"{ThisBuild.RepositoryRoot}src/Core/Protocol/Machine/{typeof(TState).Name[..^5]}Machine.cs");
         page.Append($"\n## The {end}'s events\n\n| event | means |\n|---|---|\n");
         foreach (TEvent happening in Enum.GetValues<TEvent>())
         {

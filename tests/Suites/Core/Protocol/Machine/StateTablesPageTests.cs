@@ -13,7 +13,7 @@ public sealed class StateTablesPageTests
         }
 
         Assert.True(File.Exists(StateTablesPage.Path) && File.ReadAllText(StateTablesPage.Path) == text,
-            "src/Protocol/Machine/README.md differs from the tables. It is written again by: "
+            "src/Core/Protocol/Machine/README.md differs from the tables. It is written again by: "
             + "CCR_WRITE_PAGE=state-tables ./ccr test --group Core/Protocol");
     }
 }

@@ -46,7 +46,7 @@ public sealed class InstallationTests
         {
             // The machine has no network, so what its builds need has to be in NuGet's cache.
             await Checkout.Shell.RunAsync($"""
-                CCR_ARTIFACTS='{Checkout.Artifacts}/pack/tested/restored' dotnet restore src/Services/Manager \
+                CCR_ARTIFACTS='{Checkout.Artifacts}/pack/tested/restored' dotnet restore src/Tools/Manager \
                   -r linux-x64 -p:PublishReadyToRun=true -p:PublishAot=true
                 """);
             await using ThrowawayMachine machine = await ThrowawayMachine.BootAsync();

@@ -92,7 +92,7 @@ public sealed class TrimmedProgram : IAsyncLifetime, IDisposable
             dotnet publish -v q -o out -p:PublishTrimmed=true -p:SuppressTrimAnalysisWarnings=true \
               -p:TreatWarningsAsErrors=false -p:InvariantGlobalization=true
             """);
-        Assert.All(["Npgsql.dll", "MySqlConnector.dll", "Ccr.Resources.Xa.dll"], library => Assert.True(
+        Assert.All(["Npgsql.dll", "MySqlConnector.dll", "Ccr.Databases.dll"], library => Assert.True(
             new FileInfo($"{_user.Home}/app/out/{library}").Length < new FileInfo($"{built}/{library}").Length,
             $"{library} was not trimmed."));
     }

@@ -23,7 +23,8 @@ internal static class Published
 
     private static async Task PublishAsync()
     {
-        foreach ((string project, string folder) in new[] { ("src/Node", Node), ("tests/Programs/WindowsApp", App) })
+        foreach ((string project, string folder) in
+            new[] { ("src/Tools/Node", Node), ("tests/Programs/WindowsApp", App) })
         {
             using Running publish = new(new TestCommand(
                 Repository + "eng/build.sh", Repository + project, "-t:Publish", "-c", "Release", "-r", "win-x64",

@@ -1,4 +1,4 @@
-/* Written from src/Protocol/Machine by the model's tests: not edited by hand.
+/* Written from src/Core/Protocol/Machine by the model's tests: not edited by hand.
    A word is a cell: verdict in bits 30 and up, next state in bits 24 to 29, actions. */
 enum { V_Do, V_Drop, V_ProtocolError, V_Impossible };
 enum {
