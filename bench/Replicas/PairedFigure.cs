@@ -36,7 +36,7 @@ internal sealed class PairedFigure(string name, string unit, string baseline)
             name, Math.Round(LoadResult.Middle(_pairs.Select(pair => pair.Value))), unit, against, median, target,
             holds(median))
         {
-            TurnsDisagree = low < 1 && high > 1,
+            MiddleHalf = (low, high),
         };
     }
 }

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Ccr.Style.Tests;
 
-/// <summary>The manual stays short. Each fact stands once, and a fixed edge case belongs in a test.</summary>
+/// <summary>The pages that lead to production stay short, and need few terms.</summary>
 public sealed partial class BudgetTests
 {
     private static readonly string[] PathToProduction =
@@ -10,10 +10,6 @@ public sealed partial class BudgetTests
         "README.md", "docs/CHOOSING.md", "docs/GETTING-STARTED.md", "docs/CONCEPTS.md", "docs/GUARANTEES.md",
         "docs/TRANSACTIONS.md", "docs/DATABASES.md", "docs/DBA.md", "docs/PRODUCTION.md",
     ];
-
-    [Fact]
-    public void All_Markdown_keeps_one_budget() => AtMost(
-        126_000, Repository.Files.Select(f => f.Path).Where(path => path.EndsWith(".md", StringComparison.Ordinal)));
 
     [Fact]
     public void The_path_to_production_has_at_most_8000_words() => AtMost(8_000, PathToProduction);

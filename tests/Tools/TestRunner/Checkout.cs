@@ -5,25 +5,6 @@ namespace Ccr.TestRunner;
 /// <summary>The source tree, and the directory for what builds and runs produce.</summary>
 internal sealed record Checkout(string Root, string Artifacts)
 {
-    /// <summary>The groups of earlier releases whose directory has another name now.</summary>
-    private static readonly Dictionary<string, string> FormerGroups = new()
-    {
-        ["Artemis.Groups"] = "Artemis/Groups",
-        ["Artemis.Processes"] = "Artemis/Processes",
-        ["Artemis.Tests"] = "Artemis/Components",
-        ["AtomicActionLog.Tests"] = "Storage/Log",
-        ["Attack"] = "Crashes/NodeCrashes",
-        ["DatabaseAttack"] = "Crashes/DatabaseCrashes",
-        ["Databases.Tests"] = "Databases/Recovery",
-        ["Hostile"] = "Core/Fuzz",
-        ["Hosting.Tests"] = "Runtime",
-        ["Load.Tests"] = "Runtime/Load",
-        ["Processes"] = "Nodes/Walkthroughs",
-        ["Simulation.Tests"] = "Simulation/Simulator",
-        ["Teeth.Tests"] = "Simulation/Mutations",
-        ["Tidy"] = "Style",
-    };
-
     /// <summary>eng/test.sh starts this program in the root.</summary>
     public static Checkout Current => new(
         Environment.CurrentDirectory,
@@ -50,9 +31,7 @@ internal sealed record Checkout(string Root, string Artifacts)
     /// <summary>The directory, relative to tests/Suites, that a name of --group stands for.</summary>
     public string GroupOf(string name)
     {
-        string plain = FormerGroups.GetValueOrDefault(name)
-            ?? name.Replace("tests/Suites/", "", StringComparison.Ordinal).TrimEnd('/')
-                .Replace(".Tests", "", StringComparison.Ordinal);
+        string plain = name.Replace("tests/Suites/", "", StringComparison.Ordinal).TrimEnd('/');
         string[] groups =
         [
             .. Suites.SelectMany(suite => Directory

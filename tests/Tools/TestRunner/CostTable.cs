@@ -41,9 +41,12 @@ internal sealed class CostTable(IEnumerable<Cost> rows)
 
     public void Remove(Cost row) => _rows.Remove(row.Class.Key);
 
-    /// <summary>The tiers that exceed their budget in CI.</summary>
-    public IEnumerable<string> OverBudget(Parts parts)
+    /// <summary>The tiers that exceed their budget in CI. A class without a row counts with its estimate.</summary>
+    /// <param name="parts">Says which long classes run in CI.</param>
+    /// <param name="found">The classes of the suites that are built.</param>
+    public IEnumerable<string> OverBudget(Parts parts, IEnumerable<TestClass> found)
     {
+        Cost[] all = [.. Rows.UnionBy(found.Select(Of), row => row.Class.Key)];
         (string Name, double Minutes, double Budget, string Advice)[] tiers =
         [
             ("the quick tier", MinutesOf(row => row.Class.Tier == Tier.Quick), QuickMinutes,
@@ -55,7 +58,10 @@ internal sealed class CostTable(IEnumerable<Cost> rows)
         ];
         return from tier in tiers
                where tier.Minutes > tier.Budget
-               select $"{File}: {tier.Name} takes {tier.Minutes:0.00} minutes of {tier.Budget}. {tier.Advice}";
+               select $"{File}: {tier.Name} takes {tier.Minutes:0.00} minutes of {tier.Budget}. Measure new "
+                   + $"classes with --record. {tier.Advice}";
+
+        double MinutesOf(Func<Cost, bool> isCounted) => all.Where(isCounted).Sum(row => row.Minutes);
     }
 
     public IEnumerable<string> ToLines() => Rows
@@ -81,6 +87,4 @@ internal sealed class CostTable(IEnumerable<Cost> rows)
 
         throw new UsageException($"{File}: cannot read '{line}'. The columns are: {Header.Replace('\t', ' ')}.");
     }
-
-    private double MinutesOf(Func<Cost, bool> isCounted) => Rows.Where(isCounted).Sum(row => row.Minutes);
 }

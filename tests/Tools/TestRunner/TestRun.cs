@@ -61,9 +61,9 @@ internal sealed class TestRun(Checkout checkout, Options options)
         {
             _table.Obsolete(found, suites).ForEach(_table.Remove);
             await File.WriteAllLinesAsync(checkout.PathOf(CostTable.File), _table.ToLines());
-            report.Problems.AddRange(_table.OverBudget(_parts));
         }
 
+        report.Problems.AddRange(_table.OverBudget(_parts, found));
         return report.End();
     }
 

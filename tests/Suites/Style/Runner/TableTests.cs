@@ -11,8 +11,20 @@ public sealed class TableTests
 
     private static Parts Parts => new(File.ReadLines(s_checkout.PathOf(Parts.File)));
 
+    /// <summary>Each run of ./ccr test checks the budgets with the classes that it has found.</summary>
     [Fact]
-    public void Each_tier_keeps_its_budget() => Finding.None(Costs.OverBudget(Parts));
+    public void A_class_without_a_row_counts_with_its_estimate()
+    {
+        CostTable table = CostTable.Parse(["Core A integration 2 470"]);
+        TestClass recorded = new("Core", "A", Tier.Integration);
+        TestClass added = new("Core", "B", Tier.Integration) { Methods = [.. Enumerable.Repeat("Test", 30)] };
+
+        Assert.Empty(table.OverBudget(Parts, [recorded]));
+        Assert.Contains(
+            "the integration tier takes 8",
+            Assert.Single(table.OverBudget(Parts, [recorded, added])),
+            StringComparison.Ordinal);
+    }
 
     [Fact]
     public void A_tier_over_its_budget_is_named()
@@ -21,7 +33,7 @@ public sealed class TableTests
             ["Core A quick 1 3600", "Core B integration 1 1", "Core C long all 3600", "Http D long all 600"]);
 
         Assert.Collection(
-            table.OverBudget(new Parts(["[ci]", "Core", "[transactions]", "Http"])),
+            table.OverBudget(new Parts(["[ci]", "Core", "[transactions]", "Http"]), []),
             line => Assert.Contains("the quick tier takes 30", line, StringComparison.Ordinal),
             line => Assert.Contains("CI's long tier takes 60", line, StringComparison.Ordinal));
     }
@@ -91,19 +103,5 @@ public sealed class TableTests
     public void A_group_is_a_directory(string name, string group) => Assert.Equal(group, s_checkout.GroupOf(name));
 
     [Fact]
-    public void The_groups_of_the_releases_still_exist()
-    {
-        const string Released = """
-            Artemis.Groups Artemis.Processes Artemis.Tests Asn1.Tests AtomicActionLog.Tests AtomicActions.Tests Attack
-            Brokers.Tests CcrManager.Tests Ccrctl.Tests Client.Tests Cluster.Tests Conformance Contract DatabaseAttack
-            Databases.Tests EfCore.Tests Embedded.Tests Engines.Tests Explorer.Tests Files.Tests Health.Tests
-            Histories.Tests Hostile Hosting.Tests Http.Tests Invariants.Tests Load.Tests LocationServer.Tests LogDamage
-            Model Monitoring.Tests OperatingSystem.Tests Osi.Tests Packages Processes Protocol.Tests Released Scenarios
-            Services.Tests Simulation.Tests Snippets SystemTransactions.Tests Teeth.Tests Tidy Transport.Tests Windows
-            Xa.Tests
-            """;
-
-        Assert.Equal(48, Released.Split(' ', '\n').Select(s_checkout.GroupOf).Distinct().Count());
-        Assert.Throws<UsageException>(() => s_checkout.GroupOf("Nothing"));
-    }
+    public void An_unknown_group_is_rejected() => Assert.Throws<UsageException>(() => s_checkout.GroupOf("Nothing"));
 }
