@@ -23,9 +23,6 @@ public sealed class NodeLayout
     /// <summary>The CCR Manager's Unix-domain socket.</summary>
     public string ManagerSocket => In("manager.sock");
 
-    /// <summary>A second socket of release 0.2.0. Later managers do not listen there.</summary>
-    public string DepositSocket => In("deposit.sock");
-
     /// <summary>The Location Server's Unix-domain socket.</summary>
     public string LocationSocket => In("location.sock");
 

@@ -12,7 +12,7 @@ namespace Ccr.Protocol.Messages;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LeaseActions(long Reference, int Count, long Lowest) : SessionMessage, IReferenceMessage
 {
-    /// <summary>The key of a deposit that the session offers for its Enlists; null: none.</summary>
+    /// <summary>Reserved, so that <see cref="Kept"/> keeps its tag. The manager ignores it.</summary>
     public string? Deposit { get; init; }
 
     /// <summary>If not null, the first counter of each block that is still in use. All others are given back.</summary>
@@ -52,7 +52,7 @@ public sealed record LeaseActions(long Reference, int Count, long Lowest) : Sess
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Leased(long Reference, uint Epoch, long First, int Count) : SessionMessage, IReferenceMessage
 {
-    /// <summary>The manager empties the deposit that was offered.</summary>
+    /// <summary>Reserved, so that no other field gets its tag. The manager never sets it.</summary>
     public bool HasDeposit { get; init; }
 
     private protected override int Alternative => 43;
