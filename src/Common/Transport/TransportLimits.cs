@@ -66,10 +66,6 @@ public static class TransportLimits
     /// <summary>Those who are turned away are logged once in this time, all together: they try on and on.</summary>
     public static readonly TimeSpan SameWordsAfter = TimeSpan.FromMinutes(5);
 
-    /// <summary>Has no effect any more: no words are remembered.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public const int WordsKeptMax = 256;
-
     /// <summary>A TCP connection that is silent for so long is asked whether its peer is still there.</summary>
     public const int KeepAliveAfterSeconds = 10;
 

@@ -88,9 +88,6 @@ public static class Limits
     /// <summary>Leases that one session may hold at a time; past it the oldest has to be given up first.</summary>
     public const int LeasesPerSessionMax = 64;
 
-    /// <summary>Octets of the note about an application branch.</summary>
-    public const int BranchNoteOctetsMax = 512;
-
     /// <summary>Chains in one report of waits (SEM-12).</summary>
     public const int WaitChainsMax = 16;
 

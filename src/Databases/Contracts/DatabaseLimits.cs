@@ -59,9 +59,6 @@ public static class DatabaseLimits
     /// <summary>Prepared branches for which max_prepared_transactions is checked by default.</summary>
     public const int BranchesExpected = 64;
 
-    /// <summary>Nothing is cut by it any more: lists of prepared branches are whole.</summary>
-    public const int OrphansShownMax = 1_500;
-
     /// <summary>Questions about orphans that the manager is asked at a time.</summary>
     public const int QuestionsAtOnce = 32;
 }
