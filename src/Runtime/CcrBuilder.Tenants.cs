@@ -26,20 +26,13 @@ public sealed partial class CcrBuilder
         AddTenants(find, PostgreSqlDatabase("", null, configure));
 
     /// <summary>Adds any number of MariaDB databases; otherwise as <see cref="AddPostgreSqlTenants"/>.</summary>
-    public CcrBuilder AddMariaDbTenants(Func<string, CancellationToken, Task<string?>> find) =>
-        AddMariaDbTenants(find, configure: null);
-
-    /// <summary>Adds any number of MariaDB databases. <paramref name="configure"/> sets up each data source.</summary>
     public CcrBuilder AddMariaDbTenants(
-        Func<string, CancellationToken, Task<string?>> find, Action<MySqlDataSourceBuilder>? configure) =>
+        Func<string, CancellationToken, Task<string?>> find, Action<MySqlDataSourceBuilder>? configure = null) =>
         AddTenants(find, MySqlDatabase("", null, configure));
 
     /// <summary>Adds any number of MySQL databases; otherwise as <see cref="AddPostgreSqlTenants"/>.</summary>
-    public CcrBuilder AddMySqlTenants(Func<string, CancellationToken, Task<string?>> find) => AddMariaDbTenants(find);
-
-    /// <summary>Adds any number of MySQL databases. <paramref name="configure"/> sets up each data source.</summary>
     public CcrBuilder AddMySqlTenants(
-        Func<string, CancellationToken, Task<string?>> find, Action<MySqlDataSourceBuilder>? configure) =>
+        Func<string, CancellationToken, Task<string?>> find, Action<MySqlDataSourceBuilder>? configure = null) =>
         AddMariaDbTenants(find, configure);
 
     private CcrBuilder AddTenants(Func<string, CancellationToken, Task<string?>> find, NamedDatabase template)

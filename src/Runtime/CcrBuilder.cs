@@ -58,21 +58,14 @@ public sealed partial class CcrBuilder
 
     /// <summary>Adds a MariaDB database.</summary>
     /// <inheritdoc cref="AddPostgreSql(string, string?, Action{NpgsqlDataSourceBuilder}?)"/>
-    public CcrBuilder AddMariaDb(string name, string? connectionString = null) =>
-        Add(MySqlDatabase(name, connectionString, configure: null));
-
-    /// <summary>Adds a MariaDB database, with a password provider or other settings of its data source.</summary>
-    /// <inheritdoc cref="AddPostgreSql(string, string?, Action{NpgsqlDataSourceBuilder}?)"/>
-    public CcrBuilder AddMariaDb(string name, string? connectionString, Action<MySqlDataSourceBuilder>? configure) =>
+    public CcrBuilder AddMariaDb(
+        string name, string? connectionString = null, Action<MySqlDataSourceBuilder>? configure = null) =>
         Add(MySqlDatabase(name, connectionString, configure));
 
     /// <summary>Adds a MySQL database.</summary>
     /// <inheritdoc cref="AddPostgreSql(string, string?, Action{NpgsqlDataSourceBuilder}?)"/>
-    public CcrBuilder AddMySql(string name, string? connectionString = null) => AddMariaDb(name, connectionString);
-
-    /// <summary>Adds a MySQL database, with a password provider or other settings of its data source.</summary>
-    /// <inheritdoc cref="AddPostgreSql(string, string?, Action{NpgsqlDataSourceBuilder}?)"/>
-    public CcrBuilder AddMySql(string name, string? connectionString, Action<MySqlDataSourceBuilder>? configure) =>
+    public CcrBuilder AddMySql(
+        string name, string? connectionString = null, Action<MySqlDataSourceBuilder>? configure = null) =>
         AddMariaDb(name, connectionString, configure);
 
     /// <summary>

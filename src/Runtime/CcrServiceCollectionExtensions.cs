@@ -48,10 +48,8 @@ public static class CcrServiceCollectionExtensions
     /// Adds the health check "ccr-ready", for a readiness probe. It fails only for what is wrong with this replica
     /// alone, and asks no database. It needs AddCcr.
     /// </summary>
-    public static IHealthChecksBuilder AddCcrReadiness(this IHealthChecksBuilder checks) =>
-        checks.AddCheck<CcrReadinessCheck>("ccr-ready");
-
-    /// <summary>The same with tags. The check "ccr" loses them, so that a probe gets only this one.</summary>
+    /// <param name="checks">The host's health checks.</param>
+    /// <param name="tags">The check's tags. The check "ccr" loses them, so that a probe gets only this one.</param>
     public static IHealthChecksBuilder AddCcrReadiness(this IHealthChecksBuilder checks, params string[] tags)
     {
         ArgumentNullException.ThrowIfNull(checks);

@@ -10,6 +10,6 @@ public interface ICcrOutbox
         string destination, ReadOnlyMemory<byte> body, string? key = null,
         CancellationToken cancellationToken = default);
 
-    /// <inheritdoc cref="Outbox.SendAsync(OutboxMessage)"/>
+    /// <inheritdoc cref="Outbox.SendAsync(OutboxMessage, CancellationToken)"/>
     ValueTask SendAsync(OutboxMessage message, CancellationToken cancellationToken = default);
 }

@@ -27,30 +27,6 @@ public sealed class GroupHost : IAsyncDisposable
     /// <summary>Starts the checkpoint server and its manager.</summary>
     /// <param name="folder">The group's directory.</param>
     /// <param name="settings">The group's settings.</param>
-    /// <param name="log">Receives log messages.</param>
-    /// <param name="cancellation">Cancels the start.</param>
-    /// <exception cref="IOException">The server cannot start.</exception>
-    /// <exception cref="CcrManagerLostException">The node's manager is unreachable.</exception>
-    public static Task<GroupHost> StartAsync(
-        GroupFolder folder, GroupSettings settings, Action<string> log, CancellationToken cancellation = default) =>
-        StartAsync(folder, settings, log, [], cancellation);
-
-    /// <summary>Starts the checkpoint server and its manager, for a group that may have doors.</summary>
-    /// <param name="folder">The group's directory.</param>
-    /// <param name="settings">The group's settings.</param>
-    /// <param name="log">Receives log messages.</param>
-    /// <param name="doorCommand">See <see cref="CheckpointServerOptions.DoorCommand"/>.</param>
-    /// <param name="cancellation">Cancels the start.</param>
-    /// <exception cref="IOException">The server cannot start.</exception>
-    /// <exception cref="CcrManagerLostException">The node's manager is unreachable.</exception>
-    public static Task<GroupHost> StartAsync(
-        GroupFolder folder, GroupSettings settings, Action<string> log, IReadOnlyList<string> doorCommand,
-        CancellationToken cancellation) =>
-        StartAsync(folder, settings, new DelegateLogger(log), doorCommand, cancellation);
-
-    /// <summary>Starts the checkpoint server and its manager, and logs with levels and event ids.</summary>
-    /// <param name="folder">The group's directory.</param>
-    /// <param name="settings">The group's settings.</param>
     /// <param name="logger">See <see cref="CheckpointServerOptions.Logger"/>.</param>
     /// <param name="doorCommand">See <see cref="CheckpointServerOptions.DoorCommand"/>.</param>
     /// <param name="cancellation">Cancels the start.</param>
@@ -128,20 +104,6 @@ public sealed class GroupHost : IAsyncDisposable
     }
 
     /// <summary>Starts the backup of a group that runs on another node.</summary>
-    /// <param name="folder">The group's directory on this node.</param>
-    /// <param name="settings">The group's settings, which name this node's data directory.</param>
-    /// <param name="listen">The "ADDRESS:PORT" that receives checkpoints. Port 0 means any free port.</param>
-    /// <param name="host">The host that other nodes connect to, or null for the listening address.</param>
-    /// <param name="log">Receives log messages.</param>
-    /// <param name="cancellation">Cancels the start.</param>
-    /// <exception cref="IOException">The server cannot start.</exception>
-    /// <exception cref="CcrManagerLostException">The node's manager is unreachable.</exception>
-    public static Task<BackupServer> KeepBackupAsync(
-        GroupFolder folder, GroupSettings settings, string listen, string? host, Action<string> log,
-        CancellationToken cancellation = default) =>
-        KeepBackupAsync(folder, settings, listen, host, new DelegateLogger(log), cancellation);
-
-    /// <summary>Starts the backup of a group that runs on another node, and logs with levels and event ids.</summary>
     /// <param name="folder">The group's directory on this node.</param>
     /// <param name="settings">The group's settings, which name this node's data directory.</param>
     /// <param name="listen">The "ADDRESS:PORT" that receives checkpoints. Port 0 means any free port.</param>

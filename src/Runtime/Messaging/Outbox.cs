@@ -43,10 +43,7 @@ public sealed class Outbox : ICcrOutbox
     /// <summary>Adds a message with headers, or with an ID of the program's own, to the current transaction.</summary>
     /// <exception cref="ArgumentException">A value is empty or too large. Nothing was written.</exception>
     /// <exception cref="InvalidOperationException">There is no transaction, or the tables cannot be used.</exception>
-    public ValueTask SendAsync(OutboxMessage message) => SendAsync(message, CancellationToken.None);
-
-    /// <inheritdoc cref="SendAsync(OutboxMessage)"/>
-    public async ValueTask SendAsync(OutboxMessage message, CancellationToken cancellationToken)
+    public async ValueTask SendAsync(OutboxMessage message, CancellationToken cancellationToken = default)
     {
         string headers = Check(message);
         OutboxRelay relay = (await _runtime.PartsAsync(cancellationToken).ConfigureAwait(false)).Messages!.Outbox!;

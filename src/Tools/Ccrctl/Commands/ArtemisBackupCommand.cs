@@ -105,8 +105,8 @@ internal static class ArtemisBackupCommand
         try
         {
             await using BackupServer server = await GroupHost.KeepBackupAsync(
-                backup.Folder, backup.Settings, backup.Listen, backup.Host, options.Terminal.Error.WriteLine,
-                cancellation);
+                backup.Folder, backup.Settings, backup.Listen, backup.Host,
+                new DelegateLogger(options.Terminal.Error.WriteLine), cancellation);
             server.HasFence = backup.Fence is not null;
             if (backup.Silence != Timeout.InfiniteTimeSpan)
             {

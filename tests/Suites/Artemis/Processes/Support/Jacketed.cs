@@ -179,7 +179,7 @@ internal sealed class Jacketed : IAsyncDisposable
 
     private async Task HostAsync(GroupSettings settings)
     {
-        _host = await GroupHost.StartAsync(Folder, settings, Note);
+        _host = await GroupHost.StartAsync(Folder, settings, new DelegateLogger(Note), [], default);
         await _host.Server.Registered.WaitAsync(TimeSpan.FromSeconds(30));
     }
 
