@@ -154,8 +154,6 @@ internal sealed partial class ClusterSlot : SharedSlot, IMembership, IDatabaseSl
     public DatabaseRegistry OpenRegistry(DatabasesOptions options) =>
         DatabaseRegistry.OpenInCluster(this, _store.Member.DatabasesFile, !IsOwn, options);
 
-    protected override string TextOf(SlotLoss loss) => loss.InCluster;
-
     protected override void ReportLoss(string why) => ClusterLog.ClusterSlotLost(_cluster.Logger, why);
 
     protected override void Release(bool isFree)

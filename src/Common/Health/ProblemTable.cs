@@ -52,12 +52,11 @@ internal static class ProblemTable
         HandlerHung = new(ProblemKinds.HandlerHung, Warning),
         CheckFailed = new(ProblemKinds.CheckFailed, Unknown);
 
-    /// <summary>The cases whose released level differs from that of their kind.</summary>
+    /// <summary>The cases whose level differs from that of their kind.</summary>
     public static readonly ProblemRow
         AllTransactionsFailing = TransactionsFailing with { Level = Critical },
         CertificateEndsThisWeek = CertificateExpiry with { Level = Critical },
         StoreNeedsOperator = StoreDegraded with { Level = Critical },
-        TakeoverFailedInStoreCheck = TakeoverFailed with { Level = Warning },
         FileServerAbsent = ServerLost with { Level = Warning },
         MemberTakenOver = ServerLost with { Level = Warning };
 }

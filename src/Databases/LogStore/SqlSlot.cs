@@ -274,7 +274,7 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
     private string Resources =>
         SlotRow.TextOf(Found is null ? _store.Databases.PlacesFor(_taken, _listed) : _taken.Resources);
 
-    private string TakenOver => TextOf(new SlotLoss(SlotLossKind.TakenOver, Node));
+    private string TakenOver => new SlotLoss(SlotLossKind.TakenOver, Node).Text;
 
     /// <summary>Returns the outcome of a write, or null if the write has to be sent again.</summary>
     private BatchFate? TryWrite(BatchWrite write, bool wasSent)

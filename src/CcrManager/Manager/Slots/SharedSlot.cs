@@ -42,7 +42,7 @@ internal abstract class SharedSlot : ISlot, IBatchStore, ILogHome
     public bool IsLost => _loss is not null;
 
     public string Failure =>
-        _loss is { } loss ? TextOf(loss) : WriteFailure?.Message ?? $"The slot {Node} is released.";
+        _loss is { } loss ? loss.Text : WriteFailure?.Message ?? $"The slot {Node} is released.";
 
     /// <summary>Why a write is waiting, where the store knows.</summary>
     public virtual IOException? WriteFailure => null;
@@ -95,7 +95,7 @@ internal abstract class SharedSlot : ISlot, IBatchStore, ILogHome
             _stop = stop;
             if (_loss is { } loss)
             {
-                stop(TextOf(loss));
+                stop(loss.Text);
             }
         }
     }
@@ -107,7 +107,7 @@ internal abstract class SharedSlot : ISlot, IBatchStore, ILogHome
         {
             if (_loss is null)
             {
-                string why = TextOf(_loss = new SlotLoss(kind, Node, detail, holder));
+                string why = (_loss = new SlotLoss(kind, Node, detail, holder)).Text;
                 _stop?.Invoke(why);
                 ReportLoss(why);
             }
@@ -145,8 +145,6 @@ internal abstract class SharedSlot : ISlot, IBatchStore, ILogHome
     /// slot over.
     /// </summary>
     protected abstract void Release(bool isFree);
-
-    protected virtual string TextOf(SlotLoss loss) => loss.InDatabase;
 
     protected abstract void ReportLoss(string why);
 

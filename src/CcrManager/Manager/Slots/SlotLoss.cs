@@ -17,26 +17,16 @@ internal enum SlotLossKind
     PassedOn,
 }
 
-/// <summary>
-/// Why a process no longer has a slot. SQL stores and clusters each keep the wording of their earlier releases.
-/// </summary>
+/// <summary>Why a process no longer has a slot.</summary>
 internal sealed record SlotLoss(SlotLossKind Kind, string Node, string Detail = "", string Holder = "")
 {
-    public string InDatabase => Kind switch
+    public string Text => Kind switch
     {
         SlotLossKind.Vanished => $"The store has lost the slot {Node}.",
         SlotLossKind.OtherOwner => $"The slot {Node} has had another owner, which prepared the branch {Detail}.",
         SlotLossKind.WriteUnconfirmed => $"The slot {Node} is closed, and the store did not confirm its last write.",
+        SlotLossKind.PassedOn => $"{Holder} passes the slot {Node} on, because it lacks the database {Detail}.",
+        _ when Holder.Length > 0 => $"{Holder} has taken over the slot {Node} {Detail}.",
         _ => $"Another replica has taken over the slot {Node}: this process was paused, or could not reach the store.",
-    };
-
-    public string InCluster => Kind switch
-    {
-        SlotLossKind.Vanished => $"This process no longer runs {Node}: it was removed from the cluster.",
-        SlotLossKind.OtherOwner =>
-            $"This process no longer runs {Node}: the branch {Detail} is from another start of its log.",
-        SlotLossKind.WriteUnconfirmed => $"It is unknown whether etcd has the last batch of {Node}.",
-        SlotLossKind.PassedOn => $"{Holder} passes {Node} on, because it lacks the database {Detail}.",
-        _ => $"This process no longer runs {Node}: {Holder} has it {Detail}.",
     };
 }

@@ -159,7 +159,7 @@ internal static class StoreCheck
         bool isAbandoned = liveness != StoreStatus.Alive && slot.Row.Status != SlotRow.Free;
         if (isAbandoned)
         {
-            ProblemRow row = rejection is null ? ProblemTable.TakeoverPending : ProblemTable.TakeoverFailedInStoreCheck;
+            ProblemRow row = rejection is null ? ProblemTable.TakeoverPending : ProblemTable.TakeoverFailed;
             findings.Add(row.Of(
                 node, $"The replica of {node} is {liveness}, and no other replica has taken its slot over yet."
                 + (rejection ?? nextStep),
