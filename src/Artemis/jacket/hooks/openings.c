@@ -5,12 +5,9 @@
 #define _GNU_SOURCE
 #define FILE_HOOKS
 #include "real.h"
-#include "ccr_guard.h"
 #include "file_access.h"
 #include "keep.h"
-#include "text.h"
 
-#include <dlfcn.h>
 #include <stdarg.h>
 #include <string.h>
 
@@ -66,16 +63,6 @@ static int opened(struct change *change, int descriptor)
     return descriptor;
 }
 
-/* Ccr 0.2.0 and earlier do not announce themselves. They are recognized when the .NET runtime loads them. */
-static void note_released_ccr(const char *path, const void *caller)
-{
-    Dl_info library;
-    bool is_ccr = text_ends(path, ".dll") &&
-                  (text_ends(path, "/Ccr.Hosting.dll") || text_ends(path, "/Ccr.Resources.Xa.dll"));
-    if (is_ccr && dladdr(caller, &library) && text_ends(library.dli_fname, "/libcoreclr.so"))
-        jacket_note_ccr();
-}
-
 HOOK int open(const char *path, int flags, ...)
 {
     va_list arguments;
@@ -83,10 +70,7 @@ HOOK int open(const char *path, int flags, ...)
     mode_t mode = va_arg(arguments, mode_t);
     va_end(arguments);
     struct change change = opening(AT_FDCWD, path, flags);
-    int descriptor = opened(&change, real()->open(path, flags, mode));
-    if (descriptor >= 0)
-        note_released_ccr(path, __builtin_return_address(0));
-    return descriptor;
+    return opened(&change, real()->open(path, flags, mode));
 }
 
 HOOK int openat(int folder, const char *path, int flags, ...)
