@@ -13,15 +13,14 @@ internal static class RenewCommand
         {
             Description = "switch to the next certificate; do this when all other nodes trust it",
         };
-        Option<bool> show = new("--show") { Description = "the former name of --activate" };
         Command command = new("renew", "Create the node's next certificate; the current one stays valid")
         {
-            activate, show,
+            activate,
         };
         command.SetAction(parse => NodeCommands.Do(() =>
         {
             TlsFolder tls = NodeCommands.CertificatesOf(context, parse);
-            if (parse.GetValue(activate) || parse.GetValue(show))
+            if (parse.GetValue(activate))
             {
                 Show(context, parse, tls);
             }

@@ -66,7 +66,7 @@ public sealed class NodeOutputTests : IDisposable
         await _scenario.ReadAsync("node trust", Tokyo("node", "trust", _scenario.PathOf("osaka/tls/node.crt")));
         await _scenario.RunAsync("node renew", Tokyo("node", "renew", "--json"));
         await _scenario.ReadAsync("node certificates", Tokyo("node", "certificates"));
-        await _scenario.RunAsync("node renew --show", Tokyo("node", "renew", "--show", "--json"));
+        await _scenario.RunAsync("node renew --activate", Tokyo("node", "renew", "--activate", "--json"));
         await _scenario.RunAsync("node distrust", Tokyo("node", "distrust", "osaka"));
         await _scenario.RunAsync("node distrust, not trusted", Tokyo("node", "distrust", "osaka"));
 

@@ -52,7 +52,7 @@ public sealed partial class NarrowTerminalTests : IDisposable
     [Theory]
     [InlineData("node init tokyo")]
     [InlineData("node init tokyo", "node renew")]
-    [InlineData("node init tokyo", "node renew", "node renew --show")]
+    [InlineData("node init tokyo", "node renew", "node renew --activate")]
     [InlineData("node init tokyo --a-mistyped-option-with-a-name-of-some-length --and-another-mistyped-one")]
     [InlineData("sql a-database-engine-that-nobody-knows --user shop")]
     public async Task The_text_of_a_command_fits(params string[] commands)
