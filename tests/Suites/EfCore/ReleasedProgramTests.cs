@@ -1,7 +1,6 @@
 using Ccr.Client;
 using Ccr.Resources.Xa;
 using Microsoft.Extensions.Logging;
-using Npgsql;
 
 namespace Ccr.EfCore.Tests;
 
@@ -48,30 +47,20 @@ public sealed class ReleasedProgramTests(Server server)
     }
 
     [Fact]
-    public async Task Switches_bring_back_the_drivers_factory_and_the_commands_managed_connection()
+    public async Task A_command_of_a_database_that_the_program_has_constructed_returns_the_managed_connection()
     {
         await using Shop shop = new(server, usesCcr: true);
         await shop.StartAsync();
         await using AtomicAction action = await shop.Ccr.BeginAsync();
         XaConnection managed = await action.OpenAsync(
             new XaDatabase("orders", shop.Ccr.Database("orders").Source, PostgreSqlDialect.Instance));
-        Switch(true);
-        try
-        {
-            Assert.IsType<NpgsqlFactory>(DbProviderFactories.GetFactory(managed));
-            await using DbCommand command = managed.CreateCommand();
-            await using DbTransaction local = await command.Connection!.BeginTransactionAsync();
-            Assert.Same(managed, local.Connection);
-        }
-        finally
-        {
-            Switch(false);
-        }
+        await using DbCommand command = managed.CreateCommand();
 
-        static void Switch(bool isOn)
-        {
-            AppContext.SetSwitch("Ccr.Resources.Xa.UseDriverFactory", isOn);
-            AppContext.SetSwitch("Ccr.Resources.Xa.UseManagedCommandConnection", isOn);
-        }
+        Assert.Same(managed, command.Connection);
+        command.Connection = managed.Inner;
+        Assert.Same(managed, command.Connection);
+        await command.Connection.OpenAsync();
+        await using DbTransaction local = await command.Connection.BeginTransactionAsync();
+        Assert.Same(managed, local.Connection);
     }
 }

@@ -12,17 +12,13 @@ namespace Ccr.Resources.Xa;
 /// The connection that created the command. Null for a command from a factory, which accepts any connection.
 /// </param>
 /// <param name="borrowed">The driver's connection, for a command that is of the driver's class.</param>
-/// <param name="showsLent">
-/// True if the command's Connection property returns the driver's connection instead of the owner.
-/// </param>
-internal sealed class ManagedStatement(IStatementOwner? owner, DbConnection? borrowed = null, bool showsLent = false)
+internal sealed class ManagedStatement(IStatementOwner? owner, DbConnection? borrowed = null)
 {
     [ThreadStatic]
     private static bool s_isCancelling;
 
     private readonly bool _isFromFactory = owner is null;
     private volatile bool _isDisposed;
-    private bool _showsLent = showsLent;
 
     public IDriverStatement Driver { get; set; } = null!;
 
@@ -33,7 +29,7 @@ internal sealed class ManagedStatement(IStatementOwner? owner, DbConnection? bor
     /// <summary>A command stays with the connection that made it.</summary>
     public DbConnection? DbConnection
     {
-        get => borrowed is not null && (_showsLent || s_isCancelling) ? borrowed : Owner?.Connection;
+        get => borrowed is not null && s_isCancelling ? borrowed : Owner?.Connection;
         set
         {
             if (_isFromFactory)
@@ -45,10 +41,6 @@ internal sealed class ManagedStatement(IStatementOwner? owner, DbConnection? bor
                 throw new InvalidOperationException(
                     $"The command belongs to a managed connection to {Owner.Name}: let the other connection create a "
                     + "command of its own.");
-            }
-            else if (value is not null)
-            {
-                _showsLent = value != Owner!.Connection;
             }
         }
     }

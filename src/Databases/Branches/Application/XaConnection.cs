@@ -122,9 +122,6 @@ public class XaConnection : DbConnection, IStatementOwner
         set => (_first ?? this)._finalStatement = value;
     }
 
-    private static bool ShowsItself =>
-        AppContext.TryGetSwitch("Ccr.Resources.Xa.UseManagedCommandConnection", out bool isOn) && isOn;
-
     /// <summary>A guarded connection of the driver's class on the same session; null if the driver has none.</summary>
     private DbConnection? Lent => _lent ??= LentConnection.CopyOf(this, Scope);
 
@@ -340,11 +337,8 @@ public class XaConnection : DbConnection, IStatementOwner
     protected override DbCommand CreateDbCommand()
     {
         _branch.ThrowUnlessActive();
-
-        // Programs of the first release cast command.Connection. They have no databases that register themselves.
         return _branch.Where.UseDriverCommands ? (Lent ?? Inner).CreateCommand()
-            : Lent is { } lent && DriverSubclass.For(lent) is { } driver
-                ? driver.CreateCommand(this, lent, showsLent: _branch.Where.Registration is null && !ShowsItself)
+            : Lent is { } lent && DriverSubclass.For(lent) is { } driver ? driver.CreateCommand(this, lent)
             : new XaCommand(this, CreateCommandOn(Inner));
     }
 

@@ -17,13 +17,9 @@ internal sealed class XaProviderFactory(DbProviderFactory driver) : DbProviderFa
     /// <inheritdoc/>
     public override bool CanCreateDataAdapter => driver.CanCreateDataAdapter;
 
-    /// <summary>
-    /// Returns the factory for a session's driver. The drivers' factories are sealed, so code that tests for their
-    /// class needs the AppContext switch.
-    /// </summary>
+    /// <summary>Returns the factory for a session's driver.</summary>
     public static DbProviderFactory? Of(DbConnection session) =>
         DbProviderFactories.GetFactory(session) is not { } driver ? null
-        : AppContext.TryGetSwitch("Ccr.Resources.Xa.UseDriverFactory", out bool isOn) && isOn ? driver
         : Known.GetValue(driver, static one => new XaProviderFactory(one));
 
     /// <inheritdoc/>

@@ -36,13 +36,10 @@ internal sealed class DriverSubclass(DriverSubclass.Maker command, DriverSubclas
     public static DriverSubclass? For(DbConnection borrowed) =>
         Known.GetValue(borrowed.GetType(), static type => new Lazy<DriverSubclass?>(() => Generate(type))).Value;
 
-    /// <summary>
-    /// Creates a command. Its Connection property returns the owner, or the driver's connection for programs that cast
-    /// it to Npgsql's class.
-    /// </summary>
-    public DbCommand CreateCommand(IStatementOwner owner, DbConnection borrowed, bool showsLent)
+    /// <summary>Creates a command whose Connection property returns the owner.</summary>
+    public DbCommand CreateCommand(IStatementOwner owner, DbConnection borrowed)
     {
-        ManagedStatement statement = new(owner, borrowed, showsLent);
+        ManagedStatement statement = new(owner, borrowed);
         return (DbCommand)(statement.Driver = command(borrowed, statement));
     }
 

@@ -26,10 +26,11 @@ public sealed partial class LibraryTests
         await using NpgsqlBatch batch = (NpgsqlBatch)orders.CreateBatch();
         batch.BatchCommands.Add(new NpgsqlBatchCommand($"INSERT INTO t VALUES ({_rows[1]}, 1)"));
         Assert.Equal(1, await batch.ExecuteNonQueryAsync());
-        await using (NpgsqlConnection driver = command.Connection!)
+        Assert.Same(orders, ((DbCommand)command).Connection);
+        NpgsqlConnection driver = (NpgsqlConnection)orders.Inner;
+        Assert.Equal($"{driver.ProcessID}", await orders.AskAsync("SELECT pg_backend_pid()"));
+        await using (TextWriter copy = await driver.BeginTextImportAsync("COPY t FROM STDIN"))
         {
-            Assert.Equal($"{driver.ProcessID}", await orders.AskAsync("SELECT pg_backend_pid()"));
-            await using TextWriter copy = await driver.BeginTextImportAsync("COPY t FROM STDIN");
             await copy.WriteAsync($"{_rows[2]}\t1\n");
         }
 
@@ -38,7 +39,6 @@ public sealed partial class LibraryTests
 
         Assert.Throws<InvalidOperationException>(() => command.ExecuteReader());
         Assert.Throws<InvalidOperationException>(() => batch.ExecuteReader());
-        Assert.ThrowsAny<InvalidOperationException>(command.Connection!.Open);
         Assert.Equal(
             commits ? "3" : "0",
             await fixture.Orders.ScalarAsync($"SELECT count(*) FROM t WHERE id IN ({string.Join(',', _rows)})"));
