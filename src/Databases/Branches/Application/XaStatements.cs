@@ -233,8 +233,8 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
     }
 
     /// <summary>
-    /// A transaction that stays idle was probably begun by the waiting code. Released programs do that, and commit it.
-    /// They wait once in a process; from then on only a rollback that would undo their work is rejected.
+    /// A transaction that stays idle was probably begun by the waiting code. That code may still commit it. So a
+    /// process waits once, and from then on only a rollback that would undo the waiting code's work is rejected.
     /// </summary>
     private bool KeepsWaiting(bool isStrict, TimeSpan idle)
     {

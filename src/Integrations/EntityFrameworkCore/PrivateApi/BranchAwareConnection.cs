@@ -11,7 +11,7 @@ namespace Ccr.EntityFrameworkCore;
 
 /// <summary>
 /// Hides the scope of a handler's RunAsync from a context with UseCcr, whose connection joins the branch anyway. EF
-/// Core rejects BeginTransaction in a scope, and released handlers call it. Each provider has its own subclass of
+/// Core rejects BeginTransaction in a scope, and a handler may call it. Each provider has its own subclass of
 /// RelationalConnection, so the override of CurrentAmbientTransaction is generated.
 /// </summary>
 internal static class BranchAwareConnection

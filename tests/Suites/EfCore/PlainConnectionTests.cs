@@ -4,10 +4,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Ccr.EfCore.Tests;
 
-/// <summary>Uses of connections that were right on 0.2.0.</summary>
+/// <summary>Programs that use the runtime and its connections without a context.</summary>
 [Collection("PostgreSQL")]
 [Trait("Category", "Integration")]
-public sealed class ReleasedProgramTests(Server server)
+public sealed class PlainConnectionTests(Server server)
 {
     [Theory]
     [InlineData(TransactionScopeOption.Suppress)]
@@ -28,7 +28,6 @@ public sealed class ReleasedProgramTests(Server server)
         Assert.Equal("orders(sales=1,2)", await shop.OutcomeAsync());
     }
 
-    /// <summary>0.2.0 numbered it 3. The number of the later release counts (docs/UPGRADING.md).</summary>
     [Fact]
     public async Task The_warning_about_a_renamed_applications_logs_keeps_its_event_ID()
     {

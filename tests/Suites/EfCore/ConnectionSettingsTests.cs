@@ -8,10 +8,10 @@ using Npgsql.EntityFrameworkCore.PostgreSQL;
 
 namespace Ccr.EfCore.Tests;
 
-/// <summary>Programs that were right on 53056bd, beside those that are right on 0.3.0.</summary>
+/// <summary>The roles, settings, strings and driver's classes that a program sees on its connections.</summary>
 [Collection("PostgreSQL")]
 [Trait("Category", "Integration")]
-public sealed class BothReleasesTests(Server server)
+public sealed class ConnectionSettingsTests(Server server)
 {
     private const string Who = "SELECT current_user || '/' || coalesce(current_setting('app.tenant', true), '')";
     private const int Notice = 1010;
