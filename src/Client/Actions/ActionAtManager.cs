@@ -35,11 +35,8 @@ internal sealed class ActionAtManager(
     /// <summary>True once the action was extended to a Server.</summary>
     public bool IsExtended { get; private set; }
 
-    /// <summary>
-    /// True if the commit waits for a Server. Those of TransOpen count only if the manager can report their completion,
-    /// because an earlier manager would wait for a lost one without a limit.
-    /// </summary>
-    public bool HasServers => IsExtended || (action.BeganWithServers != 0 && session.ManagerReportsCompletion);
+    /// <summary>True if the commit waits for a Server.</summary>
+    public bool HasServers => IsExtended || action.BeganWithServers != 0;
 
     /// <summary>True while the manager was told nothing of the action: it then ends here.</summary>
     public bool IsUnknown => (lease is not null || Standalone is not null) && !IsExtended && Enlisted.IsEmpty;
@@ -122,7 +119,7 @@ internal sealed class ActionAtManager(
     /// <summary>Lets other nodes vote while the enlisted branches are prepared.</summary>
     public void AskForVotes()
     {
-        if (IsExtended && session.ManagerReportsVisible)
+        if (IsExtended)
         {
             session.Send(new AskVotes(action.Id));
         }
@@ -248,7 +245,7 @@ internal sealed class ActionAtManager(
         action.State.Telemetry?.IsDecidedByManager();
         TransClose message = new(session.NextReference(), action.Id, answer)
         {
-            AcceptsVisible = AcceptsVisible && IsExtended && session.ManagerReportsVisible,
+            AcceptsVisible = AcceptsVisible && IsExtended,
             ConfirmWaitMs = ConfirmWaitMs,
         };
         Volatile.Write(ref _endingReference, message.Reference);

@@ -21,9 +21,7 @@ internal static class CompletionQuery
         try
         {
             ManagerSession session = await client.SessionAsync(cancellation).ConfigureAwait(false);
-            return await (session.ManagerReportsCompletion
-                ? AskAsync(session, actions, waitMs, cancellation)
-                : ListAsync(client, actions, cancellation)).ConfigureAwait(false);
+            return await AskAsync(session, actions, waitMs, cancellation).ConfigureAwait(false);
         }
         catch (Exception e) when (IsNoResponse(e))
         {
@@ -36,7 +34,7 @@ internal static class CompletionQuery
     {
         try
         {
-            return action.AtManager.Session is { ManagerReportsCompletion: true } session
+            return action.AtManager.Session is { IsLost: false } session
                 && await AskAsync(session, [action.Id], ConfirmTimeoutMs, cancellation).ConfigureAwait(false)
                     is [{ Kind: CompletionKind.Committed }];
         }
@@ -59,7 +57,7 @@ internal static class CompletionQuery
 
         try
         {
-            if (damages.Count == 0 && action.AtManager.Session is { ManagerReportsCompletion: true } session
+            if (damages.Count == 0 && action.AtManager.Session is { IsLost: false } session
                 && await AskAsync(session, [action.Id], ConfirmTimeoutMs, cancellation).ConfigureAwait(false)
                     is [{ Kind: CompletionKind.Damaged }])
             {
@@ -90,25 +88,4 @@ internal static class CompletionQuery
         ManagerSession session, IReadOnlyList<AtomicActionId> actions, int waitMs, CancellationToken cancellation) =>
         (await session.RequestAsync(new AskCompletion(session.NextReference(), actions, waitMs), cancellation)
             .ConfigureAwait(false) as Completions)?.Items ?? [];
-
-    /// <summary>
-    /// The fallback for nodes up to release 0.2.0. Such a node lists a transaction until the branches below it have
-    /// confirmed.
-    /// </summary>
-    private static async Task<IReadOnlyList<Completion>> ListAsync(
-        CcrClient client, IReadOnlyList<AtomicActionId> actions, CancellationToken cancellation)
-    {
-        List<Completion> ended = [];
-        foreach (AtomicActionId action in actions)
-        {
-            Actions listed = await ActionsAsync(client, action, cancellation).ConfigureAwait(false);
-            if (listed.Items.All(one => one.State is WirePhrases.EndedState or WirePhrases.DamagedState))
-            {
-                bool isDamaged = listed.Items.Any(one => one.Damages.Count > 0);
-                ended.Add(new Completion(action, isDamaged ? CompletionKind.Damaged : CompletionKind.Unreported));
-            }
-        }
-
-        return ended;
-    }
 }

@@ -130,7 +130,7 @@ internal sealed class BranchOrders(
             table.Shut(slot);
             bool isShut = await slot.TryShutAsync(options.RequestPatience, options.Time).ConfigureAwait(false);
             context.Work.Shut();
-            if (isShut && context.Work.HasWriters && session.MayDeclineOnePhase)
+            if (isShut && context.Work.HasWriters)
             {
                 // The commit request overtook the Enlist, which the manager has therefore ignored (SEM-5).
                 slot.Stage = BranchStage.Begun; // it still admits no request
@@ -139,8 +139,8 @@ internal sealed class BranchOrders(
                 return;
             }
 
-            BranchEnd? end = Objection(slot, isShut) is { } why
-                ? await RolledBackAsync(slot, why).ConfigureAwait(false)
+            BranchEnd? end = !isShut
+                ? await RolledBackAsync(slot, (slot.GivenUp ?? Busy(slot)).Text).ConfigureAwait(false)
                 : await _stubborn.RunAsync("CommitOnePhase", slot, resource.CommitOnePhaseAsync).ConfigureAwait(false);
             if (end is null)
             {
@@ -158,19 +158,6 @@ internal sealed class BranchOrders(
         Answer(session, slot.Stage == BranchStage.Decided
             ? new Done(options.Name, context.Action, context.Branch, slot.End!.Outcome, slot.End.Text)
             : NotBegun(slot));
-    }
-
-    /// <summary>Why the branch cannot be committed in one phase, or null.</summary>
-    private string? Objection(BranchSlot slot, bool isShut)
-    {
-        if (!isShut)
-        {
-            return (slot.GivenUp ?? Busy(slot)).Text;
-        }
-
-        // A manager up to release 0.2.0 cannot change to two phases.
-        return !slot.Context.Work.HasWriters ? null : $"{options.Name} has just begun a database branch for "
-            + $"{slot.Context.Action}, and the commit was requested before its manager knew of it: try again.";
     }
 
     private Refusal Busy(BranchSlot slot) => new(RefusalCode.WrongState, slot.RunningWork is { } work

@@ -32,7 +32,8 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
 
     /// <summary>
     /// Completes when the Server has first registered and reported its branches. It fails with a
-    /// <see cref="CcrRefusedException"/> if this user may not run Servers. The Server keeps retrying even then.
+    /// <see cref="CcrRefusedException"/> if this user may not run Servers, or if the manager's release is not
+    /// supported. The Server keeps retrying even then.
     /// </summary>
     public Task Registered => _registered.Task;
 
@@ -91,7 +92,7 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
             return;
         }
 
-        if (_options.Health is not null && Volatile.Read(ref _session) is { ManagerReportsHealth: true } session)
+        if (_options.Health is not null && Volatile.Read(ref _session) is { } session)
         {
             session.Send(new NodeHealth(0, "", [], [])); // or the manager would report this Server as lost
             session.Flush();
@@ -216,7 +217,8 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
             catch (CcrRefusedException e)
             {
                 refused(e.Message);
-                if (e.Refusal.Code == RefusalCode.NotPermitted && _registered.TrySetException(e))
+                if (e.Refusal.Code is RefusalCode.NotPermitted or RefusalCode.ProtocolError
+                    && _registered.TrySetException(e))
                 {
                     _ = _registered.Task.Exception; // who does not wait for it need not look at it
                 }

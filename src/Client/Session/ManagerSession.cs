@@ -29,24 +29,6 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
     /// <summary>Who the manager is.</summary>
     public ManagerIdentity Identity => _identity!;
 
-    /// <summary>False up to release 0.2.0, where a health message would end the session.</summary>
-    public bool ManagerReportsHealth { get; private set; }
-
-    /// <summary>The same managers accept Begun in response to CommitOnePhase (SEM-5).</summary>
-    public bool MayDeclineOnePhase => ManagerReportsHealth;
-
-    /// <inheritdoc cref="Welcome.ReportsCompletion"/>
-    public bool ManagerReportsCompletion { get; private set; }
-
-    /// <inheritdoc cref="Welcome.ReportsVisible"/>
-    public bool ManagerReportsVisible { get; private set; }
-
-    /// <inheritdoc cref="Welcome.ReportsWaits"/>
-    public bool ManagerReportsWaits { get; private set; }
-
-    /// <inheritdoc cref="Welcome.ReportsOpen"/>
-    public bool ManagerReportsOpen { get; private set; }
-
     /// <summary>True once the session has ended.</summary>
     public bool IsLost => Volatile.Read(ref _lostReason) is not null || _connection.IsClosed;
 
@@ -58,7 +40,7 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
 
     /// <summary>Connects and exchanges hello and welcome; one attempt.</summary>
     /// <exception cref="IOException">Nobody answers, or what answers is no manager.</exception>
-    /// <exception cref="CcrRefusedException">The manager refuses the session.</exception>
+    /// <exception cref="CcrRefusedException">The manager refuses the session, or is older than 0.6.0.</exception>
     public static Task<ManagerSession> ConnectAsync(
         string socketPath, SessionRole role, string program, ISessionEvents events, TimeProvider time,
         CancellationToken cancellation) =>
@@ -99,6 +81,10 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
 
     /// <summary>The version of CCR-Session that this library speaks.</summary>
     public const int ProtocolVersion = 1;
+
+    /// <summary>Why a manager's release is not supported, or null. All other flags are older than this one.</summary>
+    public static Refusal? ObjectionTo(Welcome welcome) => welcome.ReportsOpen ? null : new(
+        RefusalCode.ProtocolError, $"{welcome.Identity.Node} runs a release before 0.6.0. Upgrade the node first.");
 
     /// <summary>A number for the next request.</summary>
     public long NextReference() => Interlocked.Increment(ref _references);
@@ -206,12 +192,11 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
     {
         switch (message)
         {
+            case Welcome { Version: ProtocolVersion } welcome when ObjectionTo(welcome) is { } objection:
+                _welcome.TrySetException(new CcrRefusedException(objection));
+                connection.Close(objection.Text);
+                break;
             case Welcome { Version: ProtocolVersion } welcome:
-                ManagerReportsHealth = welcome.ReportsHealth;
-                ManagerReportsCompletion = welcome.ReportsCompletion;
-                ManagerReportsVisible = welcome.ReportsVisible;
-                ManagerReportsWaits = welcome.ReportsWaits;
-                ManagerReportsOpen = welcome.ReportsOpen;
                 _welcome.TrySetResult(welcome.Identity);
                 break;
             case Welcome welcome:

@@ -74,7 +74,7 @@ internal abstract class WaitChannel
 
     protected static void Send(ManagerSession? session, WaitNotice notice)
     {
-        if (session is { ManagerReportsWaits: true, IsLost: false })
+        if (session is { IsLost: false })
         {
             session.Send(notice);
             session.Flush();

@@ -13,8 +13,6 @@ namespace Ccr;
 /// </summary>
 internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
 {
-    private const int HeldAskedFor = 100;
-
     /// <summary>The wait for a node's report. It is longer than the 9 s to which a manager limits its checks.</summary>
     private static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(10);
 
@@ -125,7 +123,8 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
             return await (parts.IsEmbedded
                 ? (parts.Manager!.Runner.Own?.Runtime.Health ?? throw new IOException("It is not running."))
                     .RefreshAsync(enough.Token)
-                : OfNodeAsync(parts, enough.Token)).ConfigureAwait(false);
+                : parts.Questions.AskAsync<NodeHealth, AskHealth>(static reference => new(reference), enough.Token))
+                .ConfigureAwait(false);
         }
         catch (CcrRefusedException e) when (e.Refusal.Code == RefusalCode.NotPermitted)
         {
@@ -145,34 +144,6 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
 
         findings.Add(ProblemTable.ManagerFailed.Of("", why, parts.IsEmbedded ? "" : "ccrctl service status"));
         return null;
-    }
-
-    private async Task<NodeHealth> OfNodeAsync(RunningParts parts, CancellationToken cancellation)
-    {
-        ManagerSession session = await parts.Questions.SessionAsync(cancellation).ConfigureAwait(false);
-        if (session.ManagerReportsHealth)
-        {
-            return await parts.Questions.AskAsync<NodeHealth, AskHealth>(
-                static reference => new AskHealth(reference), cancellation).ConfigureAwait(false);
-        }
-
-        // Up to release 0.2.0 a node only lists its transactions, and says whether it can scan a database.
-        HealthFindings findings = new(session.Identity.Node.Value, parts.Layout.Root);
-        Actions held = await parts.Questions.AskAsync<Actions, AskActions>(
-            static reference => new AskActions(reference, null, Held: true, HeldAskedFor), cancellation)
-            .ConfigureAwait(false);
-        findings.AddTransactions(
-            held.Items,
-            [.. held.Items.Where(one => one is { Outcome: Outcome.InDoubt, AgeMs: >= HealthLimits.WaitingMs })]);
-        await Task.WhenAll(runtime.Setup.Registered.Select(async one =>
-        {
-            findings.Read(ReadingNames.DatabaseUp, one.Name, 1);
-            if (await RecoveryProbe.WhyNotAsync(parts, one.Name, cancellation).ConfigureAwait(false) is { } why)
-            {
-                DatabaseHealth.AddUnreachable(findings, one.Name, UnreachableAdvice.NoAnswer(one.Name, why));
-            }
-        })).ConfigureAwait(false);
-        return findings.ToReport();
     }
 
     /// <summary>Reports the inbox and the outbox, also while there is no manager.</summary>

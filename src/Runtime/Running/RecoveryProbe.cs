@@ -15,7 +15,6 @@ internal static class RecoveryProbe
     /// <exception cref="IOException">The manager is unreachable.</exception>
     public static async Task<string?> WhyNotAsync(RunningParts parts, string database, CancellationToken cancellation)
     {
-        // An older manager ignores the name, and responds with a line for each of its databases.
         Accomplished response = await parts.Questions.AskAsync<Accomplished, ScanDatabases>(
             reference => new ScanDatabases(reference) { Database = database }, cancellation).ConfigureAwait(false);
         string name = WirePhrases.About(database), head = $"{name}{NodeDatabases.NotScanned} ";

@@ -161,18 +161,17 @@ public sealed class DefaultDeciderTests(Servers servers, ITestOutputHelper outpu
         Assert.Equal("1", await orders.AskAsync("SELECT count(*) FROM ccr_decisions WHERE committed"));
     }
 
-    [Theory]
-    [InlineData(RefusalCode.Resource, "'mysql-deciding' is no kind of database: write postgresql or mysql.", "too old")]
-    [InlineData(RefusalCode.NotPermitted, "This user has not the right to serve.", "may not register it")]
-    public async Task No_database_decides_where_the_node_might_not_ask_it(RefusalCode code, string words, string said)
+    [Fact]
+    public async Task No_database_decides_where_the_node_might_not_ask_it()
     {
         Db orders = await DatabaseAsync("orders", true), stock = await DatabaseAsync("stock", true);
         DatabasesOptions known = new() { Drivers = { ["mysql"] = MySqlConnectorFactory.Instance } };
         Array.ForEach(
             [orders, stock], one => known.Databases[one.Name] = new() { Kind = "mysql", Connection = one.Text });
+        Refusal denied = new(RefusalCode.NotPermitted, "This user has not the right to serve.");
         using IHost node = HostOf(
             services => services.AddCcrManager()
-                .AddManagerCompanion(_ => new Refusing(new NodeDatabases(known), new Refusal(code, words))),
+                .AddManagerCompanion(_ => new Refusing(new NodeDatabases(known), denied)),
             "Ccr:Node=tokyo", $"Ccr:Data={NodeFolder}");
         await node.StartAsync();
         await using CcrRuntime ccr = await CcrRuntime.StartAsync(ccr => ccr.UseNode(NodeFolder).UseLoggerFactory(Seen)
@@ -180,7 +179,7 @@ public sealed class DefaultDeciderTests(Servers servers, ITestOutputHelper outpu
 
         await AssertManagerDecidesAsync(ccr, orders, stock);
 
-        Assert.Contains(said, Assert.Single(Seen.Lines("orders cannot decide")));
+        Assert.Contains("may not register it", Assert.Single(Seen.Lines("orders cannot decide")));
         Assert.False(await orders.HasDecisionTableAsync());
     }
 
@@ -195,7 +194,7 @@ public sealed class DefaultDeciderTests(Servers servers, ITestOutputHelper outpu
         await AssertEndedAsync(6, isThere: true, databases);
     }
 
-    /// <summary>A node's databases, which refuse a program's first registration as a released node may.</summary>
+    /// <summary>A node's databases, which refuse a program's registration.</summary>
     private sealed class Refusing(NodeDatabases databases, Refusal refusal) : IManagerCompanion, IDatabaseDesk
     {
         public bool IsSettled => databases.IsSettled;

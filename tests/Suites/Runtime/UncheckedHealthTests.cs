@@ -21,7 +21,7 @@ public sealed class UncheckedHealthTests(Servers servers, ITestOutputHelper outp
     {
         Db orders = await DatabaseAsync("orders");
         await using FrameListener node =
-            FrameListener.Start("unix:" + new NodeLayout(Folder).ManagerSocket, new ReleasedNode(mayLook));
+            FrameListener.Start("unix:" + new NodeLayout(Folder).ManagerSocket, new NodeWithoutDatabases(mayLook));
         using IHost host = HostOf(
             services => services.AddCcr(ccr => ccr.UseNode(Folder).AddPostgreSql("orders", orders.Text)));
         await host.StartAsync();
@@ -32,8 +32,8 @@ public sealed class UncheckedHealthTests(Servers servers, ITestOutputHelper outp
         Assert.Contains(why, report.Entries["ccr"].Description);
     }
 
-    /// <summary>Answers as release 0.2.0 does after its operator has removed the database.</summary>
-    private sealed class ReleasedNode(bool mayLook) : IFrameSink
+    /// <summary>Answers as a node does after its operator has removed the database.</summary>
+    private sealed class NodeWithoutDatabases(bool mayLook) : IFrameSink
     {
         public void OnFrame(FramedConnection connection, ReadOnlySpan<byte> frame)
         {
@@ -41,8 +41,8 @@ public sealed class UncheckedHealthTests(Servers servers, ITestOutputHelper outp
             connection.Send(SessionMessage.Decode(frame, out BerStatus _) switch
             {
                 Hello { Role: SessionRole.Operator } when !mayLook => new RequestRefused(0, denied),
-                Hello => new Welcome(1, new ManagerIdentity(NodeName.Parse("tokyo"), new LogIdentity(7), 3)),
-                AskActions ask => new Actions(ask.Reference, 0, []),
+                Hello => Welcomes.Of(new ManagerIdentity(NodeName.Parse("tokyo"), new LogIdentity(7), 3)),
+                AskHealth ask => new NodeHealth(ask.Reference, "tokyo", [], []),
                 ScanDatabases scan => new Accomplished(scan.Reference, "This node has no databases."),
                 RegisterDatabase register => new Accomplished(register.Reference, ""),
                 var other => (SessionMessage)new RequestRefused((other as IReferenceMessage)?.Reference ?? 0, denied),

@@ -79,11 +79,6 @@ internal sealed class Registration(XaDatabase database, UsualDriver driver, stri
             {
                 doubts = await client.RegisterDatabaseAsync(asked, cancellation).ConfigureAwait(false);
             }
-            catch (CcrRefusedException e) when (asked.Kind != driver.Kind && Says(e, WirePhrases.UnknownKind))
-            {
-                asked = asked with { Kind = driver.Kind };
-                database.Decider.GiveUp("The node is too old to use a deciding database of this kind: update it.");
-            }
             catch (CcrRefusedException e) when (asked.Driver.Length == 0 && Says(e, WirePhrases.NoDriver))
             {
                 asked = asked with { Driver = driver.Provider }; // an embedded manager finds the program's
@@ -106,7 +101,7 @@ internal sealed class Registration(XaDatabase database, UsualDriver driver, stri
 
     private Entry EntryAt(ManagerIdentity manager) => Entries.GetOrAdd((manager, database.Name), key => new(key.Item1));
 
-    /// <summary>Released managers tell these cases apart by their words alone.</summary>
+    /// <summary>A manager marks this case by its words alone (docs/WIRE.md).</summary>
     private static bool Says(CcrRefusedException refused, string words) =>
         refused.Message.Contains(words, StringComparison.Ordinal);
 

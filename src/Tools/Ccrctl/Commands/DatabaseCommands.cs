@@ -176,10 +176,7 @@ internal static class DatabaseCommands
         return ExitCodes.Done;
     }
 
-    /// <summary>An older manager names a failure only in a note, beside those about manual decisions.</summary>
-    private static bool IsComplete(Orphans orphans) => orphans.Unanswered is { } unanswered
-        ? unanswered.Count == 0
-        : orphans.Notes.All(note => note.Contains(". Its manager has not ", StringComparison.Ordinal));
+    private static bool IsComplete(Orphans orphans) => orphans.Unanswered is not { Count: > 0 };
 
     /// <summary>Only a node counts the locks of a branch.</summary>
     private static void Print(CommandContext context, ParseResult parse, Orphans orphans, bool isOfNode)

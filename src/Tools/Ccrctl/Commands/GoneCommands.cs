@@ -34,13 +34,6 @@ internal static class GoneCommands
             }
 
             await using OperatorClient manager = await context.ConnectAsync(parse, cancellation);
-            if (!manager.ReportsOpen)
-            {
-                throw new CommandFailedException(
-                    ExitCodes.Refused,
-                    $"{manager.Identity.Node} runs an older release, which does not support this command.");
-            }
-
             confirmation.Require(
                 parse, context.Terminal,
                 $"You are about to declare {Printable.Of(lost)} lost for good. {manager.Identity.Node} then stops "

@@ -60,7 +60,7 @@ internal static class ListCommand
             }
             else
             {
-                Print(context.Terminal, actions, details, most, databases);
+                Print(context.Terminal, actions, details, databases);
             }
 
             return ExitCodes.Done;
@@ -68,10 +68,9 @@ internal static class ListCommand
         return command;
     }
 
-    private static void Print(
-        Terminal terminal, Actions actions, OpenDetails details, int most, DatabaseStates? databases)
+    private static void Print(Terminal terminal, Actions actions, OpenDetails details, DatabaseStates? databases)
     {
-        string[] added = details.ColumnsFor(terminal);
+        string[] added = OpenDetails.ColumnsFor(terminal);
         terminal.Table(
             ["action", "superior", "state", "age", "outcome", "branches", "note", .. added],
             actions.Items.Select(a => new[]
@@ -88,11 +87,9 @@ internal static class ListCommand
         databases?.Remark(terminal);
         if (actions.Total > actions.Items.Count)
         {
-            // An earlier manager gives what fits one frame, whatever the limit.
-            string more = actions.Items.Count < Math.Min(most, actions.Total)
-                ? "this manager gives no more at a time"
-                : $"more with --limit {Math.Min(actions.Total, LimitMax)}";
-            terminal.Remark($"{actions.Items.Count} of {actions.Total}, the oldest; {more}.");
+            terminal.Remark(
+                $"{actions.Items.Count} of {actions.Total}, the oldest; more with --limit "
+                + $"{Math.Min(actions.Total, LimitMax)}.");
         }
     }
 }

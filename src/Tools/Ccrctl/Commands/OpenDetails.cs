@@ -11,43 +11,34 @@ internal sealed class OpenDetails
     private const int NamesInCell = 3;
 
     private readonly OpenTransactions _open;
-    private readonly IReadOnlyCollection<string> _notes;
-    private readonly bool _isReported;
 
-    private OpenDetails(OpenTransactions open, IReadOnlyCollection<string> notes, bool isReported) =>
-        (_open, _notes, _isReported) = (open, notes, isReported);
+    private OpenDetails(OpenTransactions open) => _open = open;
 
     /// <summary>
-    /// The columns that follow those of list. An older manager reports none. A pipe gets none, because a script may
-    /// read the rest of a line as its note.
+    /// The columns that follow those of list. A pipe gets none, because a script may read the rest of a line as its
+    /// note.
     /// </summary>
-    public string[] ColumnsFor(Terminal terminal) =>
-        _isReported && terminal.DrawsTables ? ["program", "process", "user", "servers", "locks", "waiters"] : [];
+    public static string[] ColumnsFor(Terminal terminal) =>
+        terminal.DrawsTables ? ["program", "process", "user", "servers", "locks", "waiters"] : [];
 
     public static async Task<OpenDetails> OfAsync(OperatorClient manager, Actions actions, CancellationToken cancel)
     {
-        if (!manager.ReportsOpen)
-        {
-            string tooOld = $"{manager.Identity.Node} runs an older release, which reports no programs and no locks.";
-            return new(new OpenTransactions(), actions.Items.Count > 0 ? [tooOld] : [], isReported: false);
-        }
-
         OpenTransactions open = await OpenTransactions.ReadAsync(
             manager.Identity.Node, actions.Items.Select(one => one.Action),
             (node, some) => manager.ViewAsync(node, some, cancel));
-        return new(open, open.Notes, isReported: true);
+        return new(open);
     }
 
     /// <summary>Says what could not be read.</summary>
     public void Remark(Terminal terminal)
     {
-        foreach (string note in _isReported || terminal.DrawsTables ? _notes : [])
+        foreach (string note in _open.Notes)
         {
             terminal.Remark(note);
         }
     }
 
-    public JsonArray NotesToJson() => JsonForms.Array(_notes, note => note);
+    public JsonArray NotesToJson() => JsonForms.Array(_open.Notes, note => note);
 
     public JsonObject ToJson(ActionStatus action)
     {

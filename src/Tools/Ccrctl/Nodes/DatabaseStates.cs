@@ -4,7 +4,7 @@ using Ccr.Protocol.Messages;
 namespace Ccr.Ccrctl.Nodes;
 
 /// <summary>What the health report says about a node's databases, for status, list and databases.</summary>
-/// <param name="report">Null if the manager is too old to have one.</param>
+/// <param name="report">Null if the node has no databases.</param>
 internal sealed class DatabaseStates(NodeHealth? report)
 {
     public const string KindHead = "database/", NoAnswer = "does not answer";
@@ -20,7 +20,7 @@ internal sealed class DatabaseStates(NodeHealth? report)
 
     public static async Task<DatabaseStates> OfAsync(
         OperatorClient manager, Status? status, CancellationToken cancellation) => new(
-        manager.ReportsHealth && (status ?? await manager.StatusAsync(cancellation)).Servers.Any(IsDatabase)
+        (status ?? await manager.StatusAsync(cancellation)).Servers.Any(IsDatabase)
             ? await manager.HealthAsync(cancellation)
             : null);
 

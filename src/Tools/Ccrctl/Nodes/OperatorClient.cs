@@ -16,21 +16,13 @@ public sealed class OperatorClient : IAsyncDisposable
     {
         _requests = requests;
         Identity = welcome.Identity;
-        ReportsHealth = welcome.ReportsHealth;
-        ReportsOpen = welcome.ReportsOpen;
     }
 
     /// <summary>Who the manager is.</summary>
     public ManagerIdentity Identity { get; }
 
-    /// <summary>False up to release 0.2.0.</summary>
-    internal bool ReportsHealth { get; }
-
-    /// <summary>False up to release 0.5.0.</summary>
-    internal bool ReportsOpen { get; }
-
     /// <summary>Opens the session.</summary>
-    /// <exception cref="CommandFailedException">The node cannot be reached, or refuses.</exception>
+    /// <exception cref="CommandFailedException">The node cannot be reached, refuses, or is before 0.6.0.</exception>
     public static async Task<OperatorClient> ConnectAsync(NodeLayout node, CancellationToken cancellation)
     {
         RequestConnection<SessionMessage> requests = await RequestConnection<SessionMessage>.OpenAsync(
@@ -41,7 +33,10 @@ public sealed class OperatorClient : IAsyncDisposable
                 RequestConnection<SessionMessage>.Unnumbered,
                 new Hello(ProtocolVersion, SessionRole.Operator, "ccrctl", null),
                 cancellation).ConfigureAwait(false);
-            return new OperatorClient(requests, Expect<Welcome>(answer));
+            Welcome welcome = Expect<Welcome>(answer);
+            return ManagerSession.ObjectionTo(welcome) is { } objection
+                ? throw new CommandFailedException(ExitCodes.Refused, objection.Text)
+                : new OperatorClient(requests, welcome);
         }
         catch
         {
@@ -81,23 +76,8 @@ public sealed class OperatorClient : IAsyncDisposable
     }
 
     /// <summary>Ends the wait between two tries of recovery; answers with the manager's sentence.</summary>
-    /// <exception cref="CommandFailedException">The manager cannot be reached, or is too old for it.</exception>
-    public async Task<string> RecoverAsync(AtomicActionId? action, CancellationToken cancellation)
-    {
-        try
-        {
-            return (await AskAsync<Accomplished>(reference => new RecoverNow(reference, action), cancellation)
-                .ConfigureAwait(false)).Text;
-        }
-        catch (CommandFailedException lost) when (lost.ExitCode == ExitCodes.Unreachable)
-        {
-            throw new CommandFailedException(
-                lost.ExitCode,
-                $"{lost.Message} A manager of an earlier release does not support this command: it retries by itself, "
-                + "about once a minute.",
-                lost);
-        }
-    }
+    public async Task<string> RecoverAsync(AtomicActionId? action, CancellationToken cancellation) =>
+        (await AskAsync<Accomplished>(r => new RecoverNow(r, action), cancellation).ConfigureAwait(false)).Text;
 
     /// <summary>What became of an action, as a Client would be told.</summary>
     public Task<OutcomeIs> OutcomeAsync(AtomicActionId action, CancellationToken cancellation) =>
@@ -134,7 +114,7 @@ public sealed class OperatorClient : IAsyncDisposable
     {
         try
         {
-            // Here, so that older nodes take a URL too. Its scheme overrides the default kind.
+            // A URL's scheme overrides the default kind.
             kind = kind == ConnectionUrl.PostgreSql ? ConnectionUrl.KindOf(connection) ?? kind : kind;
             connection = ConnectionUrl.ToConnectionString(connection, kind);
         }
@@ -160,39 +140,26 @@ public sealed class OperatorClient : IAsyncDisposable
     public ValueTask DisposeAsync() => _requests.DisposeAsync();
 
     internal Task<NodeHealth> HealthAsync(CancellationToken cancellation) =>
-        AskAsync<NodeHealth>(r => IfSupported(new AskHealth(r)), cancellation);
+        AskAsync<NodeHealth>(r => new AskHealth(r), cancellation);
 
     internal Task<NodeHealth> HealthOfAllAsync(CancellationToken cancellation) =>
-        AskAsync<NodeHealth>(r => IfReportsOpen(new AskHealth(r) { AllNodes = true }), cancellation);
+        AskAsync<NodeHealth>(r => new AskHealth(r) { AllNodes = true }, cancellation);
 
     internal Task<string> DrainAsync(bool drains, CancellationToken cancellation) =>
-        OrderAsync(r => IfSupported(new DrainNode(r, drains, Environment.UserName)), cancellation);
+        OrderAsync(r => new DrainNode(r, drains, Environment.UserName), cancellation);
 
     internal Task<string> RetireAsync(NodeName node, CancellationToken cancellation) =>
-        OrderAsync(r => IfSupported(new RetirePeer(r, node, Environment.UserName)), cancellation);
+        OrderAsync(r => new RetirePeer(r, node, Environment.UserName), cancellation);
 
     internal async Task<OpenView> ViewAsync(NodeName node, AtomicActionId[] actions, CancellationToken cancellation) =>
-        (await AskAsync<OpenReport>(r => IfReportsOpen(new AskOpen(r, node, actions)), cancellation)
-            .ConfigureAwait(false)).View;
+        (await AskAsync<OpenReport>(r => new AskOpen(r, node, actions), cancellation).ConfigureAwait(false)).View;
 
     internal Task<Rollbacks> RollbacksAsync(CancellationToken cancellation) =>
-        AskAsync<Rollbacks>(r => IfReportsOpen(new AskRollbacks(r)), cancellation);
+        AskAsync<Rollbacks>(r => new AskRollbacks(r), cancellation);
 
     internal Task<string> RollBackAsync(AtomicActionId action, CancellationToken cancellation) =>
-        OrderAsync(r => IfReportsOpen(new RollBackOpen(r, action, Environment.UserName)), cancellation);
+        OrderAsync(r => new RollBackOpen(r, action, Environment.UserName), cancellation);
 
-    private SessionMessage IfReportsOpen(SessionMessage request) => ReportsOpen ? request
-        : throw new CommandFailedException(
-            ExitCodes.Refused,
-            $"{Identity.Node} runs an older release, which does not support this command. It needs 0.6.0 or later.");
-
-    private SessionMessage IfSupported(SessionMessage request) => ReportsHealth ? request
-        : throw new CommandFailedException(
-            ExitCodes.Refused,
-            $"{Identity.Node} runs an older release, which does not support this command. Until it is upgraded, "
-            + "'list --held' and 'orphans' show its state.");
-
-    /// <summary>A manager that does not know removals yet rejects the kind, and registers nothing.</summary>
     internal Task<Accomplished> RemoveDatabaseAsync(string name, DatabaseRemoval removal, CancellationToken cancel) =>
         AskAsync<Accomplished>(
             at => new RegisterDatabase(at, name, "removed", "", "", "") { Removal = removal }, cancel);

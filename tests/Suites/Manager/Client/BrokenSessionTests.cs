@@ -159,6 +159,26 @@ public sealed class BrokenSessionTests
     }
 
     [Fact]
+    public async Task A_manager_before_0_6_0_is_refused_for_good_by_a_Client_and_by_a_Server()
+    {
+        await using FakeManager manager = new();
+        manager.OnHello = _ => Welcomes.Of(manager.Identity) with { ReportsOpen = false };
+
+        CcrRefusedException ofClient =
+            await Assert.ThrowsAsync<CcrRefusedException>(() => CcrClient.ConnectAsync(manager.Socket));
+        await (await manager.AcceptAsync()).ExpectEndAsync();
+        await using CcrServer server = CcrServer.Start(
+            new() { Name = "tokyo.files", Kind = "files", Incarnation = 1, ManagerSocket = manager.Socket },
+            new FakeResource());
+        CcrRefusedException ofServer =
+            await Assert.ThrowsAsync<CcrRefusedException>(() => server.Registered.WaitAsync(FakeManager.Patience));
+
+        Assert.All([ofClient, ofServer], refused => Assert.Equal(
+            ("tokyo runs a release before 0.6.0. Upgrade the node first.", false),
+            (refused.Refusal.Text, refused.IsTransient)));
+    }
+
+    [Fact]
     public async Task Garbage_from_the_manager_ends_the_session_and_nothing_else()
     {
         await using FakeManager manager = new();

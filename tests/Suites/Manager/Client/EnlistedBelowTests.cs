@@ -165,10 +165,6 @@ public sealed class EnlistedBelowTests : IAsyncLifetime
     [Fact]
     public async Task One_phase_that_overtook_the_Enlist_is_declined_and_commits_in_two()
     {
-        _manager.OnHello = hello => new Welcome(hello.Version, _manager.Identity) { ReportsHealth = true };
-        _session.Close();
-        _session = await RegisteredAsync();
-        await BeginAsync();
         FakeBranch branch = await AddAsync();
 
         _session.Say(new CommitOnePhase(Name, Action, One));
@@ -182,15 +178,6 @@ public sealed class EnlistedBelowTests : IAsyncLifetime
 
         Assert.Equal((branch.Branch, DoneOutcome.Committed), await DoneAsync());
         await branch.CallsAsync("Prepare", "Commit");
-    }
-
-    [Fact]
-    public async Task One_phase_of_a_released_manager_that_overtook_the_Enlist_is_rolled_back()
-    {
-        FakeBranch branch = await AddAsync();
-        _session.Say(new CommitOnePhase(Name, Action, One));
-        Assert.Equal((One, DoneOutcome.RolledBack), await DoneAsync());
-        await branch.CallsAsync("Rollback");
     }
 
     [Theory]

@@ -27,16 +27,20 @@ internal sealed class FakeManager : IFrameSink, IAsyncDisposable
     public string Folder => _folder.FullName;
 
     /// <summary>The answer to a hello.</summary>
-    public SessionMessage OnHello { get; init; } = new Welcome(1, Identity);
+    public SessionMessage OnHello { get; init; } = Welcomes.Of(Identity);
 
-    /// <summary>What was asked, hellos left out.</summary>
+    /// <summary>What was asked, without hellos and questions about open transactions.</summary>
     public ConcurrentQueue<SessionMessage> Asked { get; } = new();
 
     public void OnFrame(FramedConnection connection, ReadOnlySpan<byte> frame)
     {
         SessionMessage message = SessionMessage.Decode(frame, out BerStatus _)!;
         SessionMessage? answer = OnHello;
-        if (message is not Hello)
+        if (message is AskOpen open)
+        {
+            answer = new OpenReport(open.Reference, new OpenView([], [], []));
+        }
+        else if (message is not Hello)
         {
             Asked.Enqueue(message);
             answer = _answer(message);

@@ -4,7 +4,7 @@ using Ccr.Protocol.Names;
 
 namespace Ccr.Ccrctl.Tests;
 
-/// <summary>Lists that do not fit one frame, managers of earlier releases, and nodes that are slow.</summary>
+/// <summary>Lists that do not fit one frame, and nodes that are slow.</summary>
 public sealed class LongAnswerTests
 {
     private const int Parts = 3;
@@ -40,14 +40,12 @@ public sealed class LongAnswerTests
         Assert.Equal(limit, Assert.IsType<AskActions>(Assert.Single(manager.Asked)).Limit);
     }
 
-    [Theory]
-    [InlineData("1", "1 of 500, the oldest; more with --limit 500.")]
-    [InlineData("400", "1 of 500, the oldest; this manager gives no more at a time.")]
-    public async Task What_is_said_of_a_list_that_is_not_whole_is_so(string limit, string remark)
+    [Fact]
+    public async Task What_is_said_of_a_list_that_is_not_whole_is_so()
     {
         await using FakeManager manager = new(m => new Actions(((AskActions)m).Reference, 500, [Action(1)]));
-        await _shell.RunAsync("--data", manager.Folder, "list", "--limit", limit);
-        Assert.Equal(remark, _shell.Error.ToString().Trim());
+        await _shell.RunAsync("--data", manager.Folder, "list", "--limit", "1");
+        Assert.Equal("1 of 500, the oldest; more with --limit 500.", _shell.Error.ToString().Trim());
     }
 
     [Theory]
@@ -79,14 +77,6 @@ public sealed class LongAnswerTests
         Assert.Equal(ExitCodes.Done, await _shell.RunAsync("--data", manager.Folder, "recover", "3.42"));
         Assert.Equal(
             [null, "tokyo:3.42"], manager.Asked.Cast<RecoverNow>().Select(asked => asked.Action?.ToString()));
-    }
-
-    [Fact]
-    public async Task A_manager_of_an_earlier_release_does_not_know_recover_and_that_is_said()
-    {
-        await using FakeManager manager = new(_ => null);
-        Assert.Equal(ExitCodes.Unreachable, await _shell.RunAsync("--data", manager.Folder, "recover"));
-        Assert.Contains("of an earlier release", _shell.Error.ToString(), StringComparison.Ordinal);
     }
 
     private static ActionStatus Action(ulong counter) => new(

@@ -35,6 +35,38 @@ public sealed class QuestionTests
         Assert.Equal($"ccrctl: {refusal.Text}", _shell.Error.ToString().Trim());
     }
 
+    [Theory]
+    [InlineData(ExitCodes.Refused, "status")]
+    [InlineData(ExitCodes.Refused, "list")]
+    [InlineData(ExitCodes.Refused, "recover")]
+    [InlineData(ExitCodes.Refused, "rollback", "3.1")]
+    [InlineData(3, "check")]
+    public async Task A_manager_before_0_6_0_is_refused_and_is_asked_nothing(int code, params string[] command)
+    {
+        await using FakeManager manager = new(Answer())
+        {
+            OnHello = Welcomes.Of(FakeManager.Identity) with { ReportsOpen = false },
+        };
+
+        Assert.Equal(code, await _shell.RunAsync(["--data", manager.Folder, .. command]));
+
+        Assert.Contains(
+            "tokyo runs a release before 0.6.0. Upgrade the node first.", $"{_shell.Output}{_shell.Error}",
+            StringComparison.Ordinal);
+        Assert.Empty(manager.Asked);
+    }
+
+    [Theory]
+    [InlineData(ExitCodes.Unreachable, "orders")]
+    [InlineData(ExitCodes.Done)]
+    public async Task Orphans_fails_if_a_database_was_not_read(int code, params string[] unanswered)
+    {
+        await using FakeManager manager =
+            new(ask => new Orphans(((AskOrphans)ask).Reference, [], ["A note."]) { Unanswered = unanswered });
+
+        Assert.Equal(code, await _shell.RunAsync("--data", manager.Folder, "orphans"));
+    }
+
     [Fact]
     public async Task Status_as_json_keeps_every_number()
     {
@@ -51,7 +83,7 @@ public sealed class QuestionTests
     {
         await using FakeManager manager = new(Answer());
         Assert.Equal(ExitCodes.Done, await _shell.RunAsync("--data", manager.Folder, "list", "--held", "--limit", "7"));
-        AskActions asked = Assert.IsType<AskActions>(Assert.Single(manager.Asked));
+        AskActions asked = Assert.Single(manager.Asked.OfType<AskActions>());
         Assert.Equal((null, true, 7), (asked.Action, asked.Held, asked.Limit));
         Assert.Contains("tokyo:3.42", _shell.Output.ToString(), StringComparison.Ordinal);
         Assert.Contains("1 of 9", _shell.Error.ToString(), StringComparison.Ordinal);

@@ -124,10 +124,7 @@ public sealed partial class TargetTests
         command.Subcommands.Count == 0 ? [command] : command.Subcommands.SelectMany(Leaves);
 
     private static FakeManager RefusingManager() => new(request =>
-        new RequestRefused(((IReferenceMessage)request).Reference, new Refusal(RefusalCode.WrongState, "No.")))
-    {
-        OnHello = new Welcome(1, FakeManager.Identity) { ReportsHealth = true, ReportsOpen = true },
-    };
+        new RequestRefused(((IReferenceMessage)request).Reference, new Refusal(RefusalCode.WrongState, "No.")));
 
     private async Task<(int Code, string Error)> RunAsync(params string[] args)
     {

@@ -80,7 +80,7 @@ public sealed record Orphans(long Reference, IReadOnlyList<Orphan> Items, IReadO
     /// <summary>More of the list did not fit: <see cref="AskRest"/> brings the next part.</summary>
     public bool More { get; init; }
 
-    /// <summary>The databases that could not be read. Null if the manager is too old to tell.</summary>
+    /// <summary>The databases that could not be read. Null if the manager does not report them.</summary>
     public IReadOnlyList<string>? Unanswered { get; init => field = value is null ? null : ValueList.Of(value); }
 
     private protected override int Alternative => 48;

@@ -72,7 +72,7 @@ internal sealed class FakeManager : IAsyncDisposable
             if (message is Hello hello)
             {
                 session.Hello = hello;
-                session.Say(manager.OnHello?.Invoke(hello) ?? new Welcome(hello.Version, manager.Identity));
+                session.Say(manager.OnHello?.Invoke(hello) ?? Welcomes.Of(manager.Identity));
                 manager._sessions.Writer.TryWrite(session);
             }
             else
