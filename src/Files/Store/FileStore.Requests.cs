@@ -14,6 +14,14 @@ internal sealed partial class FileStore
         {
             FilePath path = FilePath.Parse(request.Path);
             action = Find(request);
+            if (request is { Operation: not ReadFile, Following: null })
+            {
+                // The last part of a change could not be told from the others, so half of it could commit.
+                throw new StoreRefusedException(
+                    RefusalCode.ProtocolError,
+                    $"The change of '{path}' lacks the field 'following'. Upgrade the Client to 0.6.0 or later.");
+            }
+
             action.BeginRequest();
             try
             {
@@ -137,7 +145,6 @@ internal sealed partial class FileStore
     /// <summary>A victim of a deadlock can only be rolled back, and holds nothing from then on (SEM-8, 12).</summary>
     private FilesRefused Refuse(FilesRequest request, StoreAction? action, Refusal refusal)
     {
-        action?.NoteRejected(request);
         if (action is not null && refusal.Code == RefusalCode.Deadlock)
         {
             Doom(action, refusal);

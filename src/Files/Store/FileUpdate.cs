@@ -13,7 +13,6 @@ internal sealed class FileUpdate
     private byte[] _octets = [];
     private int _length;
     private FileBase? _seen;
-    private bool _mayContinue;
 
     private FileUpdate(FilePath path, bool exists, int length)
     {
@@ -117,11 +116,11 @@ internal sealed class FileUpdate
                 byte[] whole = new byte[length];
                 replace.Content.CopyTo(whole);
                 _seen ??= FileBase.Of(file);
-                (_octets, _length, Exists, IsCut) = (whole, replace.Content.Length, true, false);
+                (_octets, _length, Exists) = (whole, replace.Content.Length, true);
                 break;
             case DeleteFile:
                 _seen ??= FileBase.Of(file);
-                (_octets, _length, Exists, IsCut) = ([], 0, false, false);
+                (_octets, _length, Exists) = ([], 0, false);
                 break;
             default:
                 throw new StoreRefusedException(
@@ -130,16 +129,8 @@ internal sealed class FileUpdate
         }
 
         Counted = length;
-        IsCut = request.Following is { } following ? following > 0 : IsCut;
-        _mayContinue = request.Following is null && BroughtBy(request.Operation) == FileLimits.ContentOctetsMax;
+        IsCut = request.Following > 0;
     }
-
-    /// <summary>
-    /// A Client of 0.5.0 does not mark the parts of a change. A rejected write that follows a full part is taken for
-    /// the rest of that change.
-    /// </summary>
-    internal void NoteRejected(FileOperation operation) =>
-        IsCut |= _mayContinue && operation is WriteFile or AppendFile;
 
     private void NeedFile(long offset)
     {

@@ -119,15 +119,6 @@ internal sealed class StoreAction(AtomicActionId id)
         }
     }
 
-    /// <inheritdoc cref="FileUpdate.NoteRejected"/>
-    internal void NoteRejected(FilesRequest request)
-    {
-        lock (Gate)
-        {
-            UpdateOf(request.Path.Replace(Path.DirectorySeparatorChar, '/'))?.NoteRejected(request.Operation);
-        }
-    }
-
     /// <summary>The action can only be rolled back; its updates are forgotten.</summary>
     internal void Doom(Refusal why, MemoryBudget budget)
     {

@@ -88,7 +88,7 @@ public sealed class MovedFolderTests : IDisposable
         foreach ((string path, _) in files)
         {
             byte[] content = System.Text.Encoding.UTF8.GetBytes("new " + path);
-            await store.ServeAsync(new FilesRequest(1, action, store.Incarnation, path, new ReplaceFile(content)));
+            await store.ServeAsync(Workbench.Request(store, action, path, new ReplaceFile(content)));
         }
 
         Assert.Equal(AnswerKind.Ready, store.Prepare(action, Workbench.Branch(), Workbench.Manager).Kind);

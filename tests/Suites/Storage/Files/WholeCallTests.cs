@@ -105,21 +105,25 @@ public sealed class WholeCallTests
         Assert.Equal("12", node["a"]);
     }
 
-    /// <summary>The library of 0.5.0 sends the parts of a call as plain requests.</summary>
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_call_of_an_old_library_that_was_cut_short_is_never_committed(bool isRepaired)
+    [Fact]
+    public async Task A_change_that_does_not_say_what_follows_is_rejected_and_changes_nothing()
     {
-        using Workbench bench = await new Workbench { ["scan"] = "old" }.OpenAsync(storeOctetsMax: Part + 100);
+        using Workbench bench = await new Workbench { ["scan"] = "old" }.OpenAsync();
         AtomicActionId action = bench.Begin();
-        await bench.Do(action, "scan", new ReplaceFile(new byte[Part]));
-        await bench.Refused(action, "scan", new AppendFile(new byte[Part]));
-        await bench.Replace(action, isRepaired ? "scan" : "note", "too large");
+        byte[] content = new byte[Part];
+        FileOperation[] changes =
+            [new ReplaceFile(content), new AppendFile(content), new WriteFile(0, content), new DeleteFile()];
 
+        foreach (FileOperation change in changes)
+        {
+            FilesMessage answer =
+                await bench.Store.ServeAsync(new FilesRequest(1, action, bench.Store.Incarnation, "scan", change));
+            Assert.Equal(RefusalCode.ProtocolError, Assert.IsType<FilesRefused>(answer).Refusal.Code);
+        }
+
+        await bench.Replace(action, "note", "new");
         bench.Store.CommitOnePhase(action, Workbench.Branch(), Workbench.Manager);
-
-        Assert.True(bench["scan"] == (isRepaired ? "too large" : "old"));
+        Assert.Equal(("old", "new"), (bench["scan"], bench["note"]));
     }
 
     [Fact]

@@ -86,7 +86,7 @@ internal static class CrashScenario
 
     private static async Task AskAsync(FileStore store, string path, FileOperation operation)
     {
-        FilesMessage answer = await store.ServeAsync(new FilesRequest(1, Action, store.Incarnation, path, operation));
+        FilesMessage answer = await store.ServeAsync(Workbench.Request(store, Action, path, operation));
         Assert.IsType<FilesReply>(answer);
     }
 

@@ -47,8 +47,7 @@ internal static class MemoryScenario
             for (int i = 0; i < Files && answer is not FilesRefused; i++)
             {
                 store.Begin(actions[i], Workbench.Branch());
-                answer = await store.ServeAsync(new FilesRequest(
-                    1, actions[i], store.Incarnation, $"f{i}", new AppendFile(default)));
+                answer = await store.ServeAsync(Workbench.Request(store, actions[i], $"f{i}", new AppendFile(default)));
             }
 
             Console.WriteLine((answer as FilesRefused)?.Refusal.Text);
@@ -60,5 +59,5 @@ internal static class MemoryScenario
         FileStore.OpenAsync(new FileStoreOptions { Root = root, StateFolder = state, StoreOctetsMax = octetsMax });
 
     private static ValueTask<FilesMessage> AskAsync(FileStore store, int file, FileOperation operation) =>
-        store.ServeAsync(new FilesRequest(1, CrashScenario.Action, store.Incarnation, $"f{file}", operation));
+        store.ServeAsync(Workbench.Request(store, CrashScenario.Action, $"f{file}", operation));
 }

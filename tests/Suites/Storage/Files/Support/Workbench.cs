@@ -112,7 +112,11 @@ internal sealed class Workbench : IDisposable
     }
 
     internal Task<FilesMessage> Ask(AtomicActionId action, string path, FileOperation operation) =>
-        Store.ServeAsync(new FilesRequest(1, action, Store.Incarnation, path, operation)).AsTask();
+        Store.ServeAsync(Request(Store, action, path, operation)).AsTask();
+
+    /// <summary>A request that is a whole call.</summary>
+    internal static FilesRequest Request(FileStore store, AtomicActionId action, string path, FileOperation call) =>
+        new(1, action, store.Incarnation, path, call) { Following = call is ReadFile ? null : 0 };
 
     internal async Task<FilesReply> Do(AtomicActionId action, string path, FileOperation operation)
     {
