@@ -13,7 +13,7 @@ public sealed class ProofTests(World world)
     [Fact]
     public async Task A_proof_that_was_made_up_is_refused()
     {
-        await using TestService stock = await StartAsync(provenOnly: false, new(LogLevel.Warning));
+        await using TestService stock = await StartAsync(new(LogLevel.Warning));
         await using AtomicAction action = await world.Tokyo.Client.OpenAsync();
         RequestContext good = await action.RequestContextAsync(stock.Service.Name);
         using ActionRequest request = action.BeginRequest();
@@ -28,32 +28,28 @@ public sealed class ProofTests(World world)
         await world.ExpectAsync(_row, 0, 1);
     }
 
-    [Theory]
-    [InlineData(false, 200)]
-    [InlineData(true, 403)]
-    public async Task A_caller_of_an_earlier_release_is_let_in_with_a_warning_unless_told_otherwise(
-        bool provenOnly, int status)
+    [Fact]
+    public async Task A_request_without_a_proof_is_refused_with_one_warning()
     {
         LogRecorder log = new(LogLevel.Warning);
-        await using TestService stock = await StartAsync(provenOnly, log);
+        await using TestService stock = await StartAsync(log);
         await using AtomicAction action = await world.Tokyo.Client.OpenAsync();
         RequestContext good = await action.RequestContextAsync(stock.Service.Name);
-        RequestContext old = new(good.Action, good.Branch, good.Server, good.Incarnation);
+        RequestContext guessed = new(good.Action, good.Branch, good.Server, good.Incarnation);
 
-        Assert.Equal(status, await PostAsync(stock, old));
-        Assert.Equal(status, await PostAsync(stock, old));
+        Assert.Equal(403, await PostAsync(stock, guessed));
+        Assert.Equal(403, await PostAsync(stock, guessed));
 
         string warning = Assert.Single(log.Messages);
         Assert.Contains("does not prove", warning, StringComparison.Ordinal);
-        Assert.Equal(!provenOnly, warning.Contains("CcrService:ProvenRequestsOnly", StringComparison.Ordinal));
         Assert.Null((await action.TransCloseAsync()).Refusal);
-        await world.ExpectAsync(_row, 0, provenOnly ? 0 : 2);
+        await world.ExpectAsync(_row, 0, 0);
     }
 
     [Fact]
     public async Task The_key_is_not_told_to_everybody()
     {
-        await using TestService stock = await StartAsync(provenOnly: true, new(LogLevel.Warning));
+        await using TestService stock = await StartAsync(new(LogLevel.Warning));
         await using AtomicAction action = await world.Tokyo.Client.OpenAsync();
         ServerPlace place = await action.TransOpenSubAsync(stock.Service.Name);
         string key = Assert.Single(place.Begun!.Addresses, one => one.StartsWith("key:", StringComparison.Ordinal));
@@ -62,11 +58,9 @@ public sealed class ProofTests(World world)
         Assert.Empty(told.Addresses);
     }
 
-    private async Task<TestService> StartAsync(bool provenOnly, LogRecorder log)
+    private async Task<TestService> StartAsync(LogRecorder log)
     {
-        TestService service = await TestService.StartAsync(
-            world.Osaka, world.NewName("osaka"), world.Stock, options => options.ProvenRequestsOnly = provenOnly,
-            log: log);
+        TestService service = await TestService.StartAsync(world.Osaka, world.NewName("osaka"), world.Stock, log: log);
         await world.Tokyo.FindsAsync(service.Service.Name);
         return service;
     }

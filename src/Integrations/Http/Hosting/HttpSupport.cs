@@ -58,7 +58,7 @@ internal sealed class HttpSupport : IHttpSupport
         string name, string node, IServiceNetwork? network, Action<object> bind, ILoggerFactory loggers,
         CancellationToken cancellation)
     {
-        CcrServiceOptions options = new() { ProvenRequestsOnly = true };
+        CcrServiceOptions options = new();
         bind(options);
         (options.Name, options.NodeData) = (name, node);
         CcrService service = new(Options.Create(options), TimeProvider.System, loggers.CreateLogger<CcrService>());

@@ -13,28 +13,13 @@ public sealed partial class CcrService
     /// <summary>
     /// An action's number can be guessed: who was told of the branch by a manager has the key that this service gave.
     /// </summary>
-    private Refusal? Doubt(RequestContext context)
-    {
-        if (context.Proof is not null)
-        {
-            return RequestProof.Holds(context, _key) ? null : Warned(new Refusal(
-                RefusalCode.NotPermitted,
-                $"The request claims to belong to {context.Action}, but its proof is wrong: the header "
+    private Refusal? Doubt(RequestContext context) => RequestProof.Holds(context, _key) ? null : Warned(new Refusal(
+        RefusalCode.NotPermitted,
+        context.Proof is null
+            ? $"A request of {context.Action} does not prove that it belongs to it: its caller has guessed the "
+                + "transaction ID, or needs an upgrade."
+            : $"The request claims to belong to {context.Action}, but its proof is wrong: the header "
                 + $"{RequestContext.Header} was changed or forged."));
-        }
-
-        string old = $"A request of {context.Action} does not prove that it belongs to it: its caller uses Ccr 0.1, or "
-            + "has guessed the transaction ID.";
-        if (_options.ProvenRequestsOnly)
-        {
-            return Warned(new Refusal(RefusalCode.NotPermitted, $"{old} Update the caller."));
-        }
-
-        _warnings?.Say($"{old} It was accepted. When all callers are updated, set "
-            + $"{CcrServiceOptions.Section}:{nameof(CcrServiceOptions.ProvenRequestsOnly)} to true to reject such "
-            + "requests.");
-        return null;
-    }
 
     private Refusal Warned(Refusal why)
     {

@@ -20,9 +20,7 @@ public sealed class CcrServiceOptions
     /// <summary>Runs the requests of one transaction one after the other, because they share its connections.</summary>
     public bool OneRequestAtATime { get; set; } = true;
 
-    /// <summary>
-    /// Rejects requests that do not prove their transaction, as those of Ccr 0.1. <c>ServeAs</c> turns it on.
-    /// </summary>
+    /// <summary>Has no effect. A request that does not prove its transaction is always rejected.</summary>
     public bool ProvenRequestsOnly { get; set; }
 
     /// <summary>
