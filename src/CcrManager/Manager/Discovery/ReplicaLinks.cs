@@ -197,11 +197,6 @@ internal sealed class ReplicaLinks : IDisposable
             Update();
         }
 
-        if (_sentRoster is { Services.Count: > 0 } && _links.All.Any(IsEarlierIntermediate))
-        {
-            _options.Network!.NoteRouted();
-        }
-
         NodeName[] wanted = _dialer.Wanted();
         (Announcement Slot, ManagerIdentity Announcer)[] toLink;
         lock (_lock)
@@ -256,15 +251,6 @@ internal sealed class ReplicaLinks : IDisposable
                 || (introduced.IsNone
                     && _options.PeerAddresses().Keys.Any(node => SlotNames.AreOfOneApplication(peer.Node, node)));
     }
-
-    /// <summary>
-    /// True for a link to a service of an earlier release that may call this one. Such a service picks among all
-    /// replicas, and does not consult the root. Meanwhile each replica keeps its lease, so that the other paths of a
-    /// transaction pick the same replica.
-    /// </summary>
-    private bool IsEarlierIntermediate(Link link) =>
-        link is { Phase: LinkPhase.Up, Roster: { RoutedMs: null, Services: [_, ..] offered } }
-        && !offered.Any(_discoveries.ContainsKey) && !SlotNames.AreOfOneApplication(link.Peer!.Node, _links.Self.Node);
 
     private Announce WithLease(Roster roster) =>
         new([]) { Roster = roster.Services.Count > 0 ? roster with { RoutedMs = _options.Network!.RoutedMs } : roster };
