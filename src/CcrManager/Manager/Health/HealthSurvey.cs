@@ -90,8 +90,8 @@ internal sealed class HealthSurvey(
                 null => Failed(node, $"The node {node} cannot be reached, so it was not checked. {why}".TrimEnd()),
                 { ReportsOpen: false } old => Failed(
                     node,
-                    $"The node {node} runs {old.PeerRelease ?? "a release"}, which is too old for --all. Run 'ccrctl "
-                    + "check' on its machine."),
+                    $"The node {node} runs {old.PeerRelease ?? "a release"}, which does not support --all. Run "
+                    + "'ccrctl check' on its machine."),
                 var link => await AskAsync(link, deadline).ConfigureAwait(false) with { Node = node.Value },
             };
         }

@@ -54,7 +54,7 @@ internal sealed class Link(LinkId id, bool openedHere, NodeName expected, long o
     /// <summary>How many lanes the peer has.</summary>
     public int PeerLanes { get; set; }
 
-    /// <summary>The peer's release; null if it is too old to tell.</summary>
+    /// <summary>The peer's release; null if it does not report one.</summary>
     public string? PeerRelease { get; set; }
 
     /// <inheritdoc cref="LinkHello.ReportsCompletion"/>

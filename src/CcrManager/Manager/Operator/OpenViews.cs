@@ -70,7 +70,7 @@ internal sealed class OpenViews(
 
         if (!link.ReportsOpen)
         {
-            return Missing(node, "its release is too old to report them");
+            return Missing(node, "it does not support this query");
         }
 
         return await link.Views.AskAsync(Send, PeerTimeout, time).ConfigureAwait(false)

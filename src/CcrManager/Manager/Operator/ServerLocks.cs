@@ -43,7 +43,7 @@ internal sealed class ServerLocks(ServerRegistry servers, TimeProvider time)
     {
         if (session.Locks is not { } questions)
         {
-            return new([], [], kind == "files" ? [$"The Server {server} is too old to report its locks."] : []);
+            return new([], [], kind == "files" ? [$"The Server {server} does not support lock reports."] : []);
         }
 
         return await questions.AskAsync(at => session.Send(new AskOpen(at, null, actions)), Timeout, time)

@@ -30,8 +30,8 @@ public sealed class OpenViewTests
         Assert.Equal(Environment.ProcessId, open.Find(action)!.Program!.ProcessId);
         Assert.Collection(
             open.Notes,
-            note => Assert.Matches("tokyo.files is too old", note),
-            note => Assert.Matches("at osaka .* too old", note));
+            note => Assert.Matches("tokyo.files does not support", note),
+            note => Assert.Matches("at osaka .* does not support", note));
         await ccrctl.Say(new RollBackOpen(9, action, "somebody else")).ExpectAsync<Accomplished>();
         await osaka.ToldAsync<BeginRi>();
         await osaka.ToldAsync<RollbackRi>();

@@ -48,6 +48,6 @@ public sealed class AllNodesTests : TwoCheckedNodes
         (int code, string text) = await Tokyo.CcrctlAsync("check", "--all");
 
         Assert.Equal(3, code);
-        Assert.Contains("kyoto runs 0.5.0, which is too old for --all", text, StringComparison.Ordinal);
+        Assert.Contains("kyoto runs 0.5.0, which does not support --all", text, StringComparison.Ordinal);
     }
 }

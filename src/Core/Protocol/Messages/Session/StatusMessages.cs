@@ -107,7 +107,7 @@ public sealed record ServerStatus(string Server, string Kind, long Incarnation, 
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PeerStatus(ManagerIdentity Identity, string Address, string State) : IBerValue
 {
-    /// <summary>The peer's release. Null if it is not connected, or is too old to tell.</summary>
+    /// <summary>The peer's release. Null if it is not connected, or does not report one.</summary>
     public string? Version { get; init; }
 
     /// <inheritdoc/>
