@@ -1,24 +1,14 @@
 namespace Ccr.Ccrctl;
 
-/// <summary>Translates the states of the protocol tables for a terminal. A pipe and JSON keep the codes.</summary>
+/// <summary>Translates the states of the protocol tables into the manual's words. JSON keeps the codes.</summary>
 internal static class StateWords
 {
     /// <param name="state">That of a branch, or "PHASE/STATE" of a subordinate transaction.</param>
-    /// <param name="terminal">Where it is printed.</param>
-    public static string Of(string state, Terminal terminal) => !terminal.DrawsTables ? state
-        : state.Split('/') is [string phase, string code] ? Both(OfCode(phase), OfCode(code))
-        : OfCode(state);
-
-    /// <summary>The heading of a column or a line.</summary>
-    public static string Heading(string name, Terminal terminal) => !terminal.DrawsTables ? name : name switch
-    {
-        "action" => "transaction",
-        "promised to" => "prepared for",
-        _ => name,
-    };
+    public static string Of(string state) =>
+        state.Split('/') is [string phase, string code] ? Both(OfCode(phase), OfCode(code)) : OfCode(state);
 
     /// <summary>What the log says about an orphan.</summary>
-    public static string Verdict(string verdict, Terminal terminal) => !terminal.DrawsTables ? verdict : verdict
+    public static string Verdict(string verdict) => verdict
         .Replace("not mine: promised to", "not mine: prepared for", StringComparison.Ordinal)
         .Replace("not mine: promised at", "not mine: prepared at", StringComparison.Ordinal);
 

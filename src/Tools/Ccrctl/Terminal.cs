@@ -146,8 +146,7 @@ public sealed class Terminal
                 all.Add(Array.ConvertAll(row.Current, Printable.Of));
             }
             while (row.MoveNext());
-            string[] headings = Array.ConvertAll(columns, name => StateWords.Heading(name, this));
-            Console.Write(FittedTable.Of(headings, all, details, Console.Profile.Width));
+            Console.Write(FittedTable.Of(columns, all, details, Console.Profile.Width));
         }
         else
         {

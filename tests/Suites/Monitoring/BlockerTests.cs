@@ -67,7 +67,7 @@ public sealed class BlockerTests : IAsyncLifetime, IDisposable
                 ($"{one["action"]}", $"{one["program"]}", (int)one["process"]!, $"{one["user"]}",
                     $"{one["locks"]![0]!["name"]}"));
             string piped = await CcrctlAsync(node, 0, "list");
-            Assert.StartsWith("action\tsuperior\tstate\tage\toutcome\tbranches\tnote\n", piped);
+            Assert.StartsWith("transaction\tsuperior\tstate\tage\toutcome\tbranches\tnote\n", piped);
             StringWriter screen = new();
             await CommandLine.RunAsync(
                 ["--data", node.Layout.Root, "list"], new(screen, screen, TextReader.Null, interactive: true), default);

@@ -196,11 +196,11 @@ internal static class DatabaseCommands
 
         string[] OfNode(params string[] cells) => isOfNode ? cells : [];
         terminal.Table(
-            ["database", "name", "owner", "action", "age", .. OfNode("locks", "blocked"), "the log says"],
+            ["database", "name", "owner", "transaction", "age", .. OfNode("locks", "blocked"), "the log says"],
             orphans.Items.Select(o => (string[])
             [
                 o.Database, o.Name, o.Owner, o.Action?.ToString() ?? "", o.AgeMs < 0 ? "" : Words.Age(o.AgeMs),
-                .. OfNode(Number(o.Locks), Number(o.Blocked)), StateWords.Verdict(o.Verdict, terminal),
+                .. OfNode(Number(o.Locks), Number(o.Blocked)), StateWords.Verdict(o.Verdict),
             ]),
             !IsComplete(orphans) ? "Not all databases could be scanned."
                 : "No branch is prepared in a database."

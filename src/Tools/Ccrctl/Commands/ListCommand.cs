@@ -72,10 +72,10 @@ internal static class ListCommand
     {
         string[] added = OpenDetails.ColumnsFor(terminal);
         terminal.Table(
-            ["action", "superior", "state", "age", "outcome", "branches", "note", .. added],
+            ["transaction", "superior", "state", "age", "outcome", "branches", "note", .. added],
             actions.Items.Select(a => new[]
             {
-                a.Action.ToString(), a.Superior?.Value ?? "", StateWords.Of(a.State, terminal), Words.Age(a.AgeMs),
+                a.Action.ToString(), a.Superior?.Value ?? "", StateWords.Of(a.State), Words.Age(a.AgeMs),
                 Words.Of(a.Outcome), string.Join(", ", a.Branches.Select(b => b.To)),
                 a.Damages.Count == 0 ? a.Note : $"DAMAGE at {a.Damages[0].Node}. {a.Note}",
             }.Concat(added is [] ? [] : details.Cells(a)).ToArray()),

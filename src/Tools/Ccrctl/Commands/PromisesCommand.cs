@@ -68,7 +68,7 @@ internal static class PromisesCommand
         else
         {
             context.Terminal.Table(
-                ["action", "promised to"],
+                ["transaction", "prepared for"],
                 promises.All.Select(one => new[] { one.Action.ToString(), one.Promised.ToString() }),
                 "The file Server of this node has no prepared transaction.");
         }

@@ -71,7 +71,7 @@ internal static class ShowCommand
 
         foreach (StoredAction one in records)
         {
-            terminal.Line($"{StateWords.Heading("action", terminal),-8} {one.Action}");
+            terminal.Line($"transaction {one.Action}");
             terminal.Line($"slot     {one.Slot}");
             (string Name, string? Text)[] facts =
             [
@@ -91,13 +91,13 @@ internal static class ShowCommand
 
     private static void Print(Terminal terminal, ActionStatus action, OpenDetails details)
     {
-        terminal.Line($"{StateWords.Heading("action", terminal),-8} {action.Action}");
+        terminal.Line($"transaction {action.Action}");
         if (action.Superior is NodeName superior)
         {
             terminal.Line($"superior {superior}, branch {action.Branch}");
         }
 
-        terminal.Line($"state    {StateWords.Of(action.State, terminal)}, since {Words.Age(action.AgeMs)}");
+        terminal.Line($"state    {StateWords.Of(action.State)}, since {Words.Age(action.AgeMs)}");
         terminal.Line($"outcome  {Words.Of(action.Outcome)}");
         if (action.Note.Length > 0)
         {
@@ -112,7 +112,7 @@ internal static class ShowCommand
 
         terminal.Table(
             ["branch", "to", "state"],
-            action.Branches.Select(b => new[] { b.Branch.ToString(), b.To, StateWords.Of(b.State, terminal) }),
+            action.Branches.Select(b => new[] { b.Branch.ToString(), b.To, StateWords.Of(b.State) }),
             "No branches below.");
     }
 }

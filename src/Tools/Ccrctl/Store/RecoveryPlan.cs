@@ -15,7 +15,7 @@ namespace Ccr.Ccrctl.Store;
 internal sealed record PlannedAction(
     string Slot, AtomicActionId Action, string[] PreparedIn, string Decision, string Reason)
 {
-    public static readonly string[] Columns = ["slot", "action", "prepared in", "decision", "reason"];
+    public static readonly string[] Columns = ["slot", "transaction", "prepared in", "decision", "reason"];
 
     public string[] Cells => [Slot, Action.ToString(), string.Join(", ", PreparedIn), Decision, Reason];
 

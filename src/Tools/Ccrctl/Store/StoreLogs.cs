@@ -28,7 +28,7 @@ internal static class StoreLogs
         }
 
         request.Terminal.Table(
-            ["action", "slot", "superior", "outcome", "branches", "note"],
+            ["transaction", "slot", "superior", "outcome", "branches", "note"],
             all.Take(most).Select(one => new[]
             {
                 one.Action.ToString(), one.Slot, one.Superior?.Value ?? "", Words.Of(one.Outcome),

@@ -96,15 +96,13 @@ public sealed partial class NarrowTerminalTests : IDisposable
     public void Data_is_never_broken(string line) => Assert.Equal(line, WordWrap.Of(line, columns: 5));
 
     [Fact]
-    public void A_terminal_gets_words_for_the_protocol_states_and_a_pipe_gets_their_codes()
+    public void Every_protocol_state_has_words()
     {
         string[] codes = [.. Enum.GetNames<SuperiorState>(), .. Enum.GetNames<SubordinateState>()];
-        Terminal pipe = new(_screen, _screen, TextReader.Null, interactive: false);
 
-        Assert.All(codes, code => Assert.Matches("^[a-z ,-]+$", StateWords.Of(code, Screen())));
-        Assert.Equal("prepared, disconnected", StateWords.Of("Ready/DU", Screen()));
-        Assert.Equal("rolling back (ended)", StateWords.Of("RollingBack/I", Screen()));
-        Assert.Equal("Ready/DU", StateWords.Of("Ready/DU", pipe));
+        Assert.All(codes, code => Assert.Matches("^[a-z ,-]+$", StateWords.Of(code)));
+        Assert.Equal("prepared, disconnected", StateWords.Of("Ready/DU"));
+        Assert.Equal("rolling back (ended)", StateWords.Of("RollingBack/I"));
     }
 
     [Theory]

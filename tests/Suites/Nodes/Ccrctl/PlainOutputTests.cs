@@ -16,10 +16,36 @@ public sealed class PlainOutputTests
         await using FakeManager manager = new(m => new Actions(((AskActions)m).Reference, 2, [Action(1), Action(2)]));
         Assert.Equal(ExitCodes.Done, await _shell.RunAsync("--data", manager.Folder, "list"));
         string[][] lines = [.. Lines().Select(line => line.Split('\t'))];
-        Assert.Equal(["action", "superior", "state", "age", "outcome", "branches", "note"], lines[0]);
-        Assert.Equal(["tokyo:3.1", "-", "Committing", "1.5 s", "committed", "node osaka", "-"], lines[1]);
+        Assert.Equal(["transaction", "superior", "state", "age", "outcome", "branches", "note"], lines[0]);
+        Assert.Equal(["tokyo:3.1", "-", "committing", "1.5 s", "committed", "node osaka", "-"], lines[1]);
         Assert.Equal(3, lines.Length);
         Assert.Empty(_shell.Error.ToString());
+    }
+
+    [Fact]
+    public async Task A_pipe_gets_the_words_of_a_terminal_and_JSON_keeps_the_codes()
+    {
+        BranchStatus branch = new(new BranchId(Tokyo, Suffix.OfInteger(1)), "node osaka", "SR");
+        ActionStatus status = Action(1) with { State = "Ready/DU", Branches = [branch] };
+        Orphan orphan = new("orders", "x", "", null, null, "", -1, -1, -1, "not mine: promised to node osaka");
+        await using FakeManager manager = new(m => m is AskOrphans ask
+            ? new Orphans(ask.Reference, [orphan], [])
+            : new Actions(((AskActions)m).Reference, 1, [status]));
+
+        string shown = await OutputOfAsync("show", "3.1"), json = await OutputOfAsync("show", "3.1", "--json");
+
+        Assert.Matches(@"^transaction tokyo:3.1\s+state +prepared, disconnected, since", shown);
+        Assert.Contains("\tnode osaka\tprepared", shown, StringComparison.Ordinal);
+        Assert.Matches("(?s)\ttransaction\t.*not mine: prepared for node osaka", await OutputOfAsync("orphans"));
+        Assert.Matches("(?s)\"action\".*\"Ready/DU\".*\"SR\"", json);
+        Assert.Contains("promised to", await OutputOfAsync("orphans", "--json"), StringComparison.Ordinal);
+
+        async Task<string> OutputOfAsync(params string[] words)
+        {
+            Shell shell = new();
+            Assert.Equal(ExitCodes.Done, await shell.RunAsync(["--data", manager.Folder, .. words]));
+            return shell.Output.ToString();
+        }
     }
 
     [Fact]

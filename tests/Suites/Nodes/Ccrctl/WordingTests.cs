@@ -2,22 +2,10 @@ using Ccr.Ccrctl.Frames;
 
 namespace Ccr.Ccrctl.Tests;
 
-/// <summary>What an operator reads uses the manual's words, and what a script reads stays.</summary>
+/// <summary>What an operator reads uses the manual's words.</summary>
 public sealed class WordingTests
 {
     private static readonly AtomicActionId Action = new(AeTitle.Of(NodeName.Parse("tokyo")), Suffix.OfCounter(3, 42));
-
-    [Theory]
-    [InlineData(true, "transaction", "prepared for")]
-    [InlineData(false, "action", "promised to")]
-    public void Only_a_terminal_gets_other_headings(bool isTerminal, string first, string second)
-    {
-        using StringWriter output = new();
-
-        new Terminal(output, output, TextReader.Null, isTerminal).Table(["action", "promised to"], [["1", "2"]], "");
-
-        Assert.Matches($@"(^|[ m]){first}.*{second}", output.ToString());
-    }
 
     [Fact]
     public void A_dump_names_a_decision_that_only_a_checkpoint_still_has() => Assert.Contains(
