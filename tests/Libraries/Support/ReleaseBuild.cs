@@ -5,16 +5,13 @@ namespace Ccr.TestSupport;
 /// <summary>Programs of an earlier commit, built from the git history and kept in artifacts/releases.</summary>
 public static class ReleaseBuild
 {
-    /// <summary>The latest release.</summary>
-    public const string Last = "824f871f";
+    /// <summary>The latest release, 0.6.0. A rolling upgrade starts from it.</summary>
+    public const string Last = "44657c39";
 
-    /// <summary>Release 0.4.0. It lacks the notice "visible" and the refusal "effect-outside".</summary>
+    /// <summary>Release 0.4.0, whose jacket is in stored checkpoints.</summary>
     public const string Fifth = "3ea278a1";
 
-    /// <summary>Release 0.3.0. It lacks snapshots, message options and the write log.</summary>
-    public const string Fourth = "84610335";
-
-    /// <summary>The second 0.2.0. It lacks standalone transactions, one-phase databases and direct commits.</summary>
+    /// <summary>The second 0.2.0, whose jacket is in stored checkpoints.</summary>
     public const string Third = "53056bd";
 
     // Several processes share one build. The output goes to a file, because the compiler server would keep a pipe open.

@@ -26,8 +26,7 @@ await using CcrRuntime ccr = await CcrRuntime.StartAsync(ccr =>
 {
     ccr.UseConfiguration(settings);
     _ = settings["OnePhase"] is { } hosted ? ccr.AddOnePhasePostgreSql(hosted) : ccr;
-    _ = settings["Outbox"] is not { } outbox ? ccr
-        : ccr.AddOutbox(outbox, settings["Sent"] is { } sent ? new FileSender(sent) : new StuckSender());
+    _ = settings["Outbox"] is { } outbox ? ccr.AddOutbox(outbox, new StuckSender()) : ccr;
     _ = settings["Etcd"] is { } etcd ? ccr.UseCluster(etcd, cluster => cluster.LeaseMs = 3_000) : ccr;
 });
 Console.WriteLine(ccr.NodeFolder);

@@ -4,7 +4,7 @@ using Ccr.TestSupport;
 
 namespace Ccr.Artemis.Groups;
 
-/// <summary>'stop --terminate' in a group on two nodes, one of which has a release that signals no parts.</summary>
+/// <summary>'stop --terminate' in a group on two nodes, one of which has had an earlier release.</summary>
 [Collection(nameof(Release))]
 [Trait("Category", "Long")]
 public sealed class MixedReleasePartsTests : IAsyncLifetime, IDisposable
@@ -17,31 +17,22 @@ public sealed class MixedReleasePartsTests : IAsyncLifetime, IDisposable
 
     public MixedReleasePartsTests() => (_home, _part) = (new("tokyo", _work.Folder), new("osaka", _work.Folder));
 
-    [Fact]
-    public async Task An_old_part_continues_alone_and_is_named()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task The_part_is_signalled_whichever_node_is_old(bool isHomeOld)
     {
-        await StartAsync(old: _part);
+        await StartAsync(Release.Last, old: isHomeOld ? _home : _part);
 
-        string said = await TerminateAsync();
+        Assert.DoesNotContain(Warning, await TerminateAsync(), StringComparison.Ordinal);
 
-        await ContinuesAloneAsync();
-        Assert.Contains(Warning, said, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task So_does_the_part_of_an_old_home()
-    {
-        await StartAsync(old: _home);
-
-        await TerminateAsync();
-
-        await ContinuesAloneAsync();
+        Assert.Equal(7, await _part.EndAsync());
     }
 
     [Fact]
     public async Task An_upgraded_node_signals_a_part_with_the_old_jacket()
     {
-        await StartAsync(old: _part);
+        await StartAsync(Release.Third, old: _part);
         Assert.Equal(0, (await _home.AskAsync("checkpoint", "p")).Code);
         _part.Release = null;
         await _part.RebootAsync(_home);
@@ -66,9 +57,9 @@ public sealed class MixedReleasePartsTests : IAsyncLifetime, IDisposable
 
     public void Dispose() => _work.Dispose();
 
-    private async Task StartAsync(Machine old)
+    private async Task StartAsync(string commit, Machine old)
     {
-        old.Release = await Release.OfAsync(Release.Third);
+        old.Release = await Release.OfAsync(commit);
         await _home.StartAsync(null);
         await _part.StartAsync(_home);
         _work.Write("part", """
@@ -87,13 +78,5 @@ public sealed class MixedReleasePartsTests : IAsyncLifetime, IDisposable
         Assert.True(code == 0, said + _home.Said + _part.Said);
         await _home.EndAsync();
         return said;
-    }
-
-    private async Task ContinuesAloneAsync()
-    {
-        await Until.TrueAsync(
-            () => _part.Said.Contains("continues alone", StringComparison.Ordinal), "the part knows of the end");
-        _part.AskToEnd();
-        Assert.Equal(7, await _part.EndAsync());
     }
 }

@@ -2,7 +2,7 @@ using Ccr.Artemis.Groups.Support;
 
 namespace Ccr.Artemis.Groups;
 
-/// <summary>Transactions between a node of a release and a node of this version.</summary>
+/// <summary>Transactions between a node of the last release and a node of this version.</summary>
 [Collection(nameof(Release))]
 [Trait("Category", "Long")]
 public sealed class MixedReleaseTransactionTests
@@ -11,11 +11,11 @@ public sealed class MixedReleaseTransactionTests
     /// The superior is killed after its second commit decision. The subordinate is killed while it is in doubt.
     /// </summary>
     [Theory]
-    [InlineData(Release.First, true)]
-    [InlineData(Release.First, false)]
-    public async Task Old_and_new_nodes_commit_roll_back_and_recover_together(string commit, bool superiorIsOld)
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Old_and_new_nodes_commit_roll_back_and_recover_together(bool superiorIsOld)
     {
-        Release release = await Release.OfAsync(commit);
+        Release release = await Release.OfAsync(Release.Last);
         await using Machine superior = new("m0", "/"), subordinate = new("m1", "/");
         (superiorIsOld ? superior : subordinate).Release = release;
         await subordinate.StartAsync(null);
@@ -48,14 +48,6 @@ public sealed class MixedReleaseTransactionTests
                 $"nothing is open at {node.Name}", limitMs: 120_000);
         }
     }
-
-    [Theory]
-    [InlineData(Release.Second, true)]
-    [InlineData(Release.Second, false)]
-    [InlineData(Release.Last, true)]
-    [InlineData(Release.Last, false)]
-    public Task So_do_the_other_pairs(string commit, bool superiorIsOld) =>
-        Old_and_new_nodes_commit_roll_back_and_recover_together(commit, superiorIsOld);
 
     private static Task FindsFilesAsync(Machine node) => Until.TrueAsync(
         async () => (await node.CcrctlAsync("run", "m0.files:a read", "m1.files:b read")).Code == 0,

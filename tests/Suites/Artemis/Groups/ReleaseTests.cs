@@ -4,23 +4,19 @@ using Ccr.TestSupport;
 
 namespace Ccr.Artemis.Groups;
 
-/// <summary>One node is upgraded, and the other still runs the programs of a release.</summary>
+/// <summary>One node is upgraded, and the other still runs the programs of the last release.</summary>
 [Collection(nameof(Release))]
 [Trait("Category", "Long")]
 public sealed class ReleaseTests : IAsyncLifetime
 {
-    private const string Warning = "ccrctl: The backup needs an upgrade: m1 has an earlier release";
     private Stepping _stepping = null!;
     private Machine _here = null!;
     private Machine _backup = null!;
 
-    private string[] TakesOver => ["--take-over", "2s", "--fence", _stepping.Fence];
-
-    [Theory]
-    [InlineData(Release.First)]
-    public async Task A_new_backup_takes_over_from_an_old_primary(string commit)
+    [Fact]
+    public async Task A_new_backup_takes_over_from_an_old_primary()
     {
-        await RunAsync(commit, old: _here, Stepping.Command, TakesOver);
+        await RunAsync(old: _here);
         await Until.TrueAsync(() => _backup.Newest > 2, "the backup has checkpoints", limitMs: 60_000);
 
         await LoseAsync();
@@ -29,55 +25,11 @@ public sealed class ReleaseTests : IAsyncLifetime
     }
 
     [Fact]
-    public Task A_new_backup_takes_over_from_the_second_release() =>
-        A_new_backup_takes_over_from_an_old_primary(Release.Second);
-
-    [Fact]
-    public async Task A_backup_of_the_second_release_takes_over_from_a_new_primary()
+    public async Task An_old_backup_takes_over_from_a_new_primary()
     {
-        await RunAsync(Release.Second, old: _backup, Stepping.Command, TakesOver);
+        await RunAsync(old: _backup);
         await Until.TrueAsync(() => _backup.Newest > 2, "the backup has checkpoints", limitMs: 60_000);
 
-        await LoseAsync();
-
-        await EndsWellAsync();
-    }
-
-    [Fact]
-    public async Task An_old_backup_takes_over_a_program_that_a_static_one_has_executed()
-    {
-        await RunAsync(Release.Third, old: _backup, $"{Rounds.Named("helper")} {Stepping.Command}", TakesOver);
-        await Until.TrueAsync(() => _backup.Newest > 2, "the backup has checkpoints", limitMs: 60_000);
-
-        await LoseAsync();
-
-        await EndsWellAsync();
-    }
-
-    [Fact]
-    public async Task An_old_backup_is_told_of_and_goes_on_with_what_it_has_kept_once_it_is_upgraded()
-    {
-        await RunAsync(Release.First, old: _backup, Stepping.Command);
-        await Until.TrueAsync(() => _backup.Newest > 2, "the backup has checkpoints", limitMs: 60_000);
-        Assert.Contains(Warning, _here.Said, StringComparison.Ordinal);
-
-        await LoseAsync();
-        await _backup.UpgradeAsync();
-        _backup.Begin("restart", "p");
-
-        await EndsWellAsync();
-    }
-
-    [Fact]
-    public async Task Several_processes_get_their_checkpoints_when_the_backup_is_upgraded()
-    {
-        await RunAsync(Release.First, old: _backup, $"sh -c '{Stepping.Command}; exit $?' > /dev/null 2>&1");
-        await Until.TrueAsync(() => _here.Said.Contains(Warning, StringComparison.Ordinal), "it is told", 60_000);
-        Assert.Equal(0, _here.Newest);
-
-        await _backup.UpgradeAsync(_here);
-        await _backup.KeepBackupAsync(TakesOver);
-        await Until.TrueAsync(() => _backup.Newest > 0, "the backup has a checkpoint", limitMs: 60_000);
         await LoseAsync();
 
         await EndsWellAsync();
@@ -96,13 +48,13 @@ public sealed class ReleaseTests : IAsyncLifetime
         _stepping.Dispose();
     }
 
-    private async Task RunAsync(string commit, Machine old, string command, params string[] backupWords)
+    private async Task RunAsync(Machine old)
     {
-        old.Release = await Release.OfAsync(commit);
+        old.Release = await Release.OfAsync(Release.Last);
         await _here.StartAsync(null);
         await _backup.StartAsync(_here);
-        await _backup.KeepBackupAsync(backupWords);
-        await _here.RunAsync(command, _backup);
+        await _backup.KeepBackupAsync("--take-over", "2s", "--fence", _stepping.Fence);
+        await _here.RunAsync(Stepping.Command, _backup);
     }
 
     private async Task LoseAsync()

@@ -7,17 +7,15 @@ using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 
-/// <summary>A process of a release is the caller or the service.</summary>
+/// <summary>A process of the last release is the caller or the service.</summary>
 [Trait("Category", "Long")]
 [Needs("git")]
 public sealed class MixedReleaseServiceTests(World world, ITestOutputHelper output) : ReplicaServiceTest(world, output)
 {
-    [Theory]
-    [InlineData(ReleaseBuild.Fifth)]
-    [InlineData(ReleaseBuild.Last)]
-    public async Task An_old_service_commits_and_rolls_back(string release)
+    [Fact]
+    public async Task An_old_service_commits_and_rolls_back()
     {
-        Uri depot = await StartReleaseAsync(release, [.. SettingsOf("depot", Depot), "--Ccr:ServeAs=depot"]);
+        Uri depot = await StartReleaseAsync([.. SettingsOf("depot", Depot), "--Ccr:ServeAs=depot"]);
         WebApplication shop = await StartCallerAsync(depot);
 
         await Assert.ThrowsAsync<FormatException>(
@@ -25,10 +23,8 @@ public sealed class MixedReleaseServiceTests(World world, ITestOutputHelper outp
         await SellAsync(shop, depot, requests: 2);
     }
 
-    [Theory]
-    [InlineData(ReleaseBuild.Fifth)]
-    [InlineData(ReleaseBuild.Last)]
-    public async Task An_old_caller_retries_a_conflict_but_not_an_effect_outside_the_transaction(string release)
+    [Fact]
+    public async Task An_old_caller_retries_a_conflict_but_not_an_effect_outside_the_transaction()
     {
         (int attempts, int charges) = (0, 0);
         WebApplication bank = await StartAsync(
@@ -52,8 +48,8 @@ public sealed class MixedReleaseServiceTests(World world, ITestOutputHelper outp
                 return Results.Text($"Try {row} again.", statusCode: StatusCodes.Status503ServiceUnavailable);
             });
         });
-        Uri shop = await StartReleaseAsync(
-            release, [.. SettingsOf("shop", Shop), $"--Ccr:Services:depot={depot.Urls.First()}/"]);
+        Uri shop =
+            await StartReleaseAsync([.. SettingsOf("shop", Shop), $"--Ccr:Services:depot={depot.Urls.First()}/"]);
         using HttpClient http = new();
 
         using HttpResponseMessage retried = await http.PostAsync(new Uri(shop, "run/conflict/1"), null);
@@ -65,10 +61,10 @@ public sealed class MixedReleaseServiceTests(World world, ITestOutputHelper outp
         await ExpectAsync(2, 0, 0);
     }
 
-    private async Task<Uri> StartReleaseAsync(string release, string[] settings)
+    private async Task<Uri> StartReleaseAsync(string[] settings)
     {
         string program = await ReleaseBuild.OfAsync(
-            release, "tests/Programs/HttpWorker", "Ccr.HttpWorker.dll", isCurrent: true);
+            ReleaseBuild.Last, "tests/Programs/HttpWorker", "Ccr.HttpWorker.dll", isCurrent: true);
         TestCommand command = new(["dotnet", program, "replica", "never", .. settings]);
         return new Uri(await Keep(new Child(command.Start())).LineAsync());
     }

@@ -2,7 +2,7 @@ using Ccr.Resources.Files;
 
 namespace Ccr.Services.Tests;
 
-/// <summary>tokyo runs this source, and its peer osaka runs release 0.5.0.</summary>
+/// <summary>tokyo runs this source, and its peer osaka runs the last release.</summary>
 [Needs("git")]
 [Needs("Linux")]
 [Trait("Category", "Long")]
@@ -14,14 +14,15 @@ public sealed class MixedNodesTests : IDisposable
     private readonly List<TestProcess> _nodes = [];
 
     [Fact]
-    public async Task They_commit_together_and_new_commands_name_the_old_node()
+    public async Task They_commit_together_and_each_ccrctl_works_with_both()
     {
-        string released = await ReleaseBuild.ProgramsOfAsync("824f871f");
+        string released = await ReleaseBuild.ProgramsOfAsync(ReleaseBuild.Last);
         string osaka = await StartAsync($"{released}/Ccr.Node/release", "osaka");
         await StartAsync(AppContext.BaseDirectory, "tokyo", $"--peer=osaka={osaka}");
+        string[] ccrctls = [AppContext.BaseDirectory, $"{released}/Ccr.Ccrctl/release"], nodes = ["tokyo", "osaka"];
         await using CcrFiles files = new();
 
-        foreach (string root in (string[])["tokyo", "osaka"])
+        foreach (string root in nodes)
         {
             await using CcrClient client = await CcrClient.ConnectAsync(LayoutOf(root).ManagerSocket);
             await Wait.UntilAsync(
@@ -30,25 +31,20 @@ public sealed class MixedNodesTests : IDisposable
 
             await using AtomicAction open = await client.TransOpenAsync(Servers);
             await WriteAsync(files, open, "never");
-            string shown = await CcrctlAsync(AppContext.BaseDirectory, "tokyo", 0, "show", $"{open.Id}");
-            Assert.Contains("tokyo.files:stock, exclusive", shown, StringComparison.Ordinal);
-            Assert.Matches("at osaka .* too old", shown);
-            Assert.Contains(
-                "older release", await CcrctlAsync(AppContext.BaseDirectory, "osaka", 1, "rollback", $"{open.Id}"),
-                StringComparison.Ordinal);
-            await CcrctlAsync($"{released}/Ccr.Ccrctl/release", "tokyo", 0, "show", $"{open.Id}");
+            foreach ((string ccrctl, string node) in ccrctls.SelectMany(_ => nodes, (one, node) => (one, node)))
+            {
+                string shown = await CcrctlAsync(ccrctl, node, 0, "show", $"{open.Id}");
+                Assert.All(Servers, one => Assert.Contains($"{one}:stock, exclusive", shown, StringComparison.Ordinal));
+            }
 
-            await CcrctlAsync(AppContext.BaseDirectory, "tokyo", 0, "rollback", $"{open.Id}");
+            await CcrctlAsync(AppContext.BaseDirectory, nodes.Single(one => one != root), 0, "rollback", $"{open.Id}");
 
             Assert.Contains("The operator", (await open.TransCloseAsync()).Refusal?.Text, StringComparison.Ordinal);
             Assert.Equal([root, root], [StockAt("tokyo"), StockAt("osaka")]);
         }
 
-        await CcrctlAsync(AppContext.BaseDirectory, "tokyo", 0, "check");
-        await CcrctlAsync(AppContext.BaseDirectory, "osaka", 0, "check");
-        Assert.Contains(
-            "too old for --all", await CcrctlAsync(AppContext.BaseDirectory, "tokyo", 3, "check", "--all"),
-            StringComparison.Ordinal);
+        await CcrctlAsync(AppContext.BaseDirectory, "tokyo", 0, "check", "--all");
+        await CcrctlAsync(AppContext.BaseDirectory, "osaka", 0, "check", "--all");
     }
 
     public void Dispose()

@@ -99,31 +99,6 @@ public sealed class OnePhaseRecoveryTests(Servers servers, ITestOutputHelper out
         await AssertEndedAsync(1, isThere: true, orders, stock, cart);
     }
 
-    [Theory]
-    [Needs("git")]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_release_without_the_feature_leaves_the_branches_alone(bool isPostgreSql)
-    {
-        string[] released = await Worker.CommandOfAsync(ReleaseBuild.Third);
-        Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
-        Db[] known = isPostgreSql ? [orders, stock, await DatabaseAsync("cart")] : [orders, stock];
-        string[] settings = [$"Ccr:LogFolder={Folder}", "Ccr:RecoveryTimeoutMs=2000", .. DefaultsOf(known)];
-        string[] current = [.. settings, .. isPostgreSql ? ["OnePhase=cart"] : CartIn(Cart)];
-        await using Worker killed = await StartProcessAsync(current);
-        await CrashAsync(killed, isDecided: true, orders, stock);
-
-        await using Worker old = await Worker.RunAsync([.. released, .. settings, "Replica=managed"]);
-        await GoesOnAsync(old, 2, orders, stock);
-        await old.KillAsync();
-
-        Assert.True(await orders.HasPreparedAsync() && await stock.HasPreparedAsync());
-        Assert.Contains("prepared", await old.Errors, StringComparison.Ordinal);
-        await StartReplicaAsync(current);
-        await RecoveredAsync(orders, stock);
-        await AssertEndedAsync(1, isThere: true, orders, stock);
-    }
-
     [Fact]
     public async Task Old_decisions_are_deleted_unless_a_branch_needs_them()
     {

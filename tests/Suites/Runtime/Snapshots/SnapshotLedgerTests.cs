@@ -127,12 +127,12 @@ public sealed class SnapshotLedgerTests(Servers servers, ITestOutputHelper outpu
     private static Db At(Db original, PostgreSqlCluster server, TcpProxy gate) =>
         original with { Gate = gate, AskAsync = sql => server.ScalarAsync(sql, original.Own) };
 
-    /// <summary>Repeats a step. One replica decides in the log, and one is of release 0.3.0.</summary>
+    /// <summary>Repeats a step. One replica decides in the log, and one is of the last release.</summary>
     private static async Task UnderFaultsAsync(Db[] databases, int steps, Func<int, Task> step)
     {
         Ledger ledger = new(databases[0], databases[1]);
         await using Worker released = await Worker.RunAsync(
-            [.. await Worker.CommandOfAsync(ReleaseBuild.Fourth), .. DefaultsOf(databases), "Replica=load"]);
+            [.. await Worker.CommandOfAsync(ReleaseBuild.Last), .. DefaultsOf(databases), "Replica=load"]);
         await using Worker logging = await StartProcessAsync([.. SettingsOf(databases), InLog], "load");
         await using Worker killed = await StartProcessAsync(DefaultsOf(databases), "load");
         await Task.WhenAll(ledger.StartAsync(released), ledger.StartAsync(logging), ledger.StartAsync(killed));

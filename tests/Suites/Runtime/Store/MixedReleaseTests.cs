@@ -4,19 +4,18 @@ using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 
-/// <summary>Replicas of a release and of this source share a store.</summary>
+/// <summary>Replicas of the last release and of this source share a store.</summary>
 [Trait("Category", "Long")]
 [Needs("git etcd")]
 public sealed class MixedReleaseTests(Servers servers, ITestOutputHelper output) : ReplicaTest(servers, output)
 {
     [Theory]
-    [InlineData("postgresql", ReleaseBuild.Third)]
-    [InlineData("postgresql", ReleaseBuild.Last)]
-    [InlineData("mariadb", ReleaseBuild.Last)]
-    [InlineData("etcd", ReleaseBuild.Last)]
-    public async Task Each_takes_over_the_slot_of_the_other_and_finishes_its_commit(string store, string release)
+    [InlineData("postgresql")]
+    [InlineData("mariadb")]
+    [InlineData("etcd")]
+    public async Task Each_takes_over_the_slot_of_the_other_and_finishes_its_commit(string store)
     {
-        string[] released = await Worker.CommandOfAsync(release);
+        string[] released = await Worker.CommandOfAsync(ReleaseBuild.Last);
         Db orders = await DatabaseAsync("orders", store == "mariadb"), stock = await DatabaseAsync("stock");
         using LocalEtcd? etcd = store == "etcd" ? new(1) : null;
         await (etcd?.StartAsync() ?? Task.CompletedTask);
@@ -31,13 +30,11 @@ public sealed class MixedReleaseTests(Servers servers, ITestOutputHelper output)
         await CrashAsync(second, 2, orders, stock);
     }
 
-    [Theory]
-    [InlineData(ReleaseBuild.Third)]
-    [InlineData(ReleaseBuild.Last)]
-    public async Task A_release_finishes_a_commit_that_is_in_a_reserved_batch(string release)
+    [Fact]
+    public async Task A_release_finishes_a_commit_that_is_in_a_reserved_batch()
     {
         const int Rows = 300;
-        string[] released = await Worker.CommandOfAsync(release);
+        string[] released = await Worker.CommandOfAsync(ReleaseBuild.Last);
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
         string[] settings = [.. SettingsOf(orders, stock), InLog];
         await using Worker killed = await StartProcessAsync(settings, failpoint: $"{AfterDecision}@{Rows}");

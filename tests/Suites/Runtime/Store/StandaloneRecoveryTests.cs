@@ -47,26 +47,6 @@ public sealed class StandaloneRecoveryTests(Servers servers, ITestOutputHelper o
         Assert.Equal("database", await paused.AnswerAsync());
     }
 
-    [Fact]
-    [Needs("git")]
-    public async Task An_older_release_leaves_them_alone_and_a_replica_with_the_store_finishes_them()
-    {
-        string[] released = await Worker.CommandOfAsync(ReleaseBuild.Third);
-        Db logs = await DownAsync(), orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
-        string[] settings = SettingsOf(logs, orders, stock);
-        await CrashAsync(settings, isDecided: true, orders, stock);
-        logs.Gate.Open();
-
-        // It has scanned all databases when its start returns.
-        await using Worker old = await Worker.RunAsync([.. released, .. settings, "Replica=managed"]);
-        await GoesOnAsync(old, 2, orders, stock);
-
-        Assert.True(await stock.HasPreparedAsync());
-        await StartReplicaAsync(settings);
-        await RecoveredAsync(stock);
-        await AssertEndedAsync(1, isThere: true, orders, stock);
-    }
-
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -4,56 +4,23 @@ using Ccr.Demo;
 
 namespace Ccr.Artemis.Groups.Doors;
 
-/// <summary>Behind a door, one node has a release. The third one has no direct commits.</summary>
+/// <summary>Behind a door, one node has the last release, or a checkpoint has an old jacket.</summary>
 [Collection(nameof(Release))]
 [Trait("Category", "Long")]
 public sealed class MixedReleaseDoorTests
 {
-    [Theory]
-    [InlineData(Release.Third)]
-    [InlineData(Release.Last)]
-    public Task An_old_backup_gets_transactions_and_takes_over(string commit) =>
-        FailOverAsync(commit, cluster => cluster.Backup);
-
-    [Theory]
-    [InlineData(Release.Third)]
-    [InlineData(Release.Last)]
-    public Task A_new_backup_takes_over_a_program_with_the_old_jacket(string commit) =>
-        FailOverAsync(commit, cluster => cluster.Primary);
-
-    /// <summary>The old release would ignore the commit log, and resume from before released responses.</summary>
     [Fact]
-    public async Task The_old_release_rejects_a_backup_that_was_killed_during_direct_commits()
-    {
-        Release release = await Release.OfAsync(Release.Third);
-        using Shopping shop = await Shopping.OpenAsync();
-        WorldMachine backup = shop.Cluster.Backup;
-        await shop.Cluster.UntilAsync(() => backup.Group.ReadState().Agreement is not null, "the backup has agreed");
-        await backup.SignalAsync("KILL", "ccrctl.pid");
-        await shop.Cluster.ServingOf(backup).WaitAsync(Doored.Patience);
-
-        backup.Ccrctl = release.CommandOf("ccrctl");
-
-        Assert.NotEqual(0, await backup.ArtemisAsync("restart", "--alone").WaitAsync(Doored.Patience));
-        Assert.Contains("Use a newer one", backup.Said, StringComparison.Ordinal);
-    }
+    public Task An_old_backup_takes_over() => FailOverAsync(cluster => cluster.Backup);
 
     [Fact]
-    public async Task An_old_backup_does_not_protect_a_Go_program()
-    {
-        using Work work = new();
-        using Cluster cluster =
-            await StartAsync(work, made => made.Backup, await GoPrograms.OrdersAsync(GoPrograms.Debian));
-
-        await ReportsAsync(cluster, cluster.Primary, "cannot resume Go or static programs");
-    }
+    public Task A_new_backup_takes_over_a_program_with_the_old_jacket() => FailOverAsync(cluster => cluster.Primary);
 
     [Fact]
     public async Task SQLite_with_the_old_jacket_is_not_protected()
     {
         using Work work = new();
         using Cluster cluster = await StartAsync(
-            work, made => made.Primary, "/usr/bin/python3", "-c",
+            work, "/usr/bin/python3", "-c",
             "import signal, sqlite3; db = sqlite3.connect('shop.db'); db.execute('create table t(a)'); "
             + "open('../ready', 'w').close(); signal.pause()");
         WorldMachine primary = cluster.Primary;
@@ -68,12 +35,12 @@ public sealed class MixedReleaseDoorTests
         await ReportsAsync(cluster, primary, "SQLite could lose writes");
     }
 
-    private static async Task<Cluster> StartAsync(Work work, Func<Cluster, WorldMachine> old, params string[] command)
+    private static async Task<Cluster> StartAsync(Work work, params string[] command)
     {
         Release release = await Release.OfAsync(Release.Third);
         NamedFiles.SetRights(work.Folder, 0x1ED);
         Cluster cluster = await Cluster.MakeAsync(work.Folder, TimeSpan.FromMinutes(1));
-        old(cluster).Ccrctl = release.CommandOf("ccrctl");
+        cluster.Primary.Ccrctl = release.CommandOf("ccrctl");
         await cluster.StartAsync(["--", .. command]);
         return cluster;
     }
@@ -84,9 +51,9 @@ public sealed class MixedReleaseDoorTests
             && status.Why.Contains(problem, StringComparison.Ordinal),
         $"the status says '{problem}'");
 
-    private static async Task FailOverAsync(string commit, Func<Cluster, WorldMachine> old)
+    private static async Task FailOverAsync(Func<Cluster, WorldMachine> old)
     {
-        Release release = await Release.OfAsync(commit);
+        Release release = await Release.OfAsync(Release.Last);
         using Shopping shop = await Shopping.OpenAsync(prepare: made =>
         {
             old(made).Ccrctl = release.CommandOf("ccrctl");
@@ -95,11 +62,6 @@ public sealed class MixedReleaseDoorTests
         Cluster cluster = shop.Cluster;
         await ServeAsync(shop);
         await cluster.PairedAsync();
-        if (commit == Release.Third)
-        {
-            CheckpointRecord[] committed = [.. cluster.Backup.Group.ReadState().Candidates];
-            Assert.Distinct(committed.Select(one => one.Action));
-        }
 
         await MachineLoss.OfPrimaryAsync(cluster, shop.Customers);
 

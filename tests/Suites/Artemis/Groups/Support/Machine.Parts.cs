@@ -47,14 +47,6 @@ internal sealed partial class Machine
         await StartAgainAsync(peer);
     }
 
-    /// <summary>Ends all that keeps a backup here, and starts today's services on the same disk.</summary>
-    internal async Task UpgradeAsync(Machine? peer = null)
-    {
-        await KillServerAsync();
-        Release = null;
-        await StartAgainAsync(peer);
-    }
-
     private async Task StartAgainAsync(Machine? peer)
     {
         _services.ForEach(service => service.Dispose());

@@ -3,8 +3,6 @@ namespace Ccr.Artemis.Groups.Support;
 /// <summary>The programs of a release.</summary>
 internal sealed class Release
 {
-    internal const string First = "3e8b2c7";
-    internal const string Second = "2f236be";
     internal const string Third = ReleaseBuild.Third;
     internal const string Fifth = ReleaseBuild.Fifth;
     internal const string Last = ReleaseBuild.Last;
