@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Ccr.Client;
 
 /// <summary>The limits and waits of the Client and Server APIs, in one place.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ClientLimits
+internal static class ClientLimits
 {
     /// <summary>How long one attempt to connect, with its hello, may take.</summary>
     public static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);

@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Ccr.Protocol;
 
 namespace Ccr.Resources.Files;
 
 /// <summary>The file Server's own limits. Past one the asker is refused with its name; others go on.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class FileLimits
+internal static class FileLimits
 {
     /// <summary>Octets of a path, in UTF-8.</summary>
     public const int PathOctetsMax = 1_024;

@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.LocationServer;
 
 /// <summary>What a look-up came to: a place, or the reason why there is none.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LocationAnswer
+internal sealed record LocationAnswer
 {
     private LocationAnswer(Place? place, Refusal? refusal, bool cached)
     {

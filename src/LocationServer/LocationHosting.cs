@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
@@ -7,8 +6,7 @@ using Microsoft.Extensions.Logging;
 namespace Ccr.LocationServer;
 
 /// <summary>The Location Server as a part of a generic host.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class LocationHosting
+internal static class LocationHosting
 {
     /// <summary>Runs a node's Location Server in this host.</summary>
     public static IServiceCollection AddCcrLocationServer(
@@ -25,8 +23,7 @@ public static class LocationHosting
 }
 
 /// <summary>Starts and stops the Location Server with its host.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LocationHostedService(
+internal sealed class LocationHostedService(
     LocationOptions options, TimeProvider time, ILogger<LocationService> log) : IHostedService
 {
     private LocationService? _service;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol;
 using Ccr.Protocol.Names;
 using Ccr.Transport;
@@ -6,8 +5,7 @@ using Ccr.Transport;
 namespace Ccr.LocationServer;
 
 /// <summary>How a node's Location Server is set up.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LocationOptions
+internal sealed class LocationOptions
 {
     /// <summary>The node's name.</summary>
     public string Node { get; set; } = "";

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Client;
 using Ccr.Protocol.Names;
 using Ccr.Transport;
@@ -11,8 +10,7 @@ namespace Ccr.LocationServer;
 /// its TCP port, and the node's CCR Manager asks in a session that this service keeps. A Client names a Server and
 /// never sees an address.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LocationService : IAsyncDisposable
+internal sealed class LocationService : IAsyncDisposable
 {
     private readonly CancellationTokenSource _stopping = new();
     private readonly FrameListener _nodeListener;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text;
 using Ccr.Protocol;
 using Ccr.Protocol.Messages;
@@ -11,8 +10,7 @@ namespace Ccr.LocationServer;
 /// and what its peers lately answered. No socket and no clock: the caller passes the time, in milliseconds that only
 /// grow, and does the asking. Calls come one at a time.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LocationTable
+internal sealed class LocationTable
 {
     private readonly NodeName _node;
     private readonly int _cacheMs;

@@ -8,7 +8,7 @@ namespace Ccr.Artemis;
 /// <param name="Answers">The number of responses released since the door process started.</param>
 /// <param name="MedianNs">The median wait of the last thousand responses.</param>
 /// <param name="TailNs">The 99th percentile of the same waits.</param>
-public sealed record DoorReport(int Connections, long Answers, long MedianNs, long TailNs)
+internal sealed record DoorReport(int Connections, long Answers, long MedianNs, long TailNs)
 {
     /// <summary>Null if no door process is running, or it has written no report yet.</summary>
     internal static DoorReport? Read(GroupFolder folder)

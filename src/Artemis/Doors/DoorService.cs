@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Client;
 
 namespace Ccr.Artemis;
@@ -7,8 +6,7 @@ namespace Ccr.Artemis;
 /// The main loop of a group's door process. That process outlives the program and its checkpoint server, so that
 /// clients see only a pause when those are killed (docs/DOORS.md).
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class DoorService : IDisposable
+internal sealed class DoorService : IDisposable
 {
     private static readonly TimeSpan LaunchPollInterval = TimeSpan.FromMilliseconds(1);
 

@@ -12,8 +12,7 @@ namespace Ccr.Artemis;
 /// An IP address that moves with a group in a failover. It is added to the interface whose subnet contains it, and
 /// announced to the neighbors. That needs the capabilities CAP_NET_ADMIN and CAP_NET_RAW.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ServiceAddress
+internal sealed class ServiceAddress
 {
     /// <summary>The kernel removes the address after this time, unless the door has renewed it.</summary>
     internal const int LeaseSeconds = 5;

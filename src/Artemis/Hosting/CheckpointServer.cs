@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 
@@ -11,8 +10,7 @@ namespace Ccr.Artemis;
 public sealed class CheckpointServer : IAsyncDisposable
 {
     /// <summary>The prefix of the log message that says why a periodic checkpoint was not taken.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public const string NoCheckpoint = CheckpointLog.NoCheckpoint;
+    internal const string NoCheckpoint = CheckpointLog.NoCheckpoint;
 
     private readonly CheckpointServerOptions _options;
     private readonly IDisposable _claim;
@@ -95,7 +93,7 @@ public sealed class CheckpointServer : IAsyncDisposable
     /// <summary>Starts the checkpoint server of a group.</summary>
     /// <exception cref="IOException">The server cannot start.</exception>
     /// <exception cref="InvalidDataException">The journal is damaged.</exception>
-    public static CheckpointServer Start(CheckpointServerOptions options)
+    internal static CheckpointServer Start(CheckpointServerOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
         return Start(options, OpenedGroup.Open(options.Folder, options.Settings));
@@ -119,8 +117,7 @@ public sealed class CheckpointServer : IAsyncDisposable
     /// Whether a message that a <c>Log</c> delegate received is an error: the program is not protected as configured.
     /// Prefer the levels that <see cref="CheckpointServerOptions.Logger"/> receives.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public static bool IsUrgent(string line) =>
+    internal static bool IsUrgent(string line) =>
         new[]
         {
             NoCheckpoint, ReplicationLog.WithoutBackup, ReplicationLog.NoWitness, ReplicationLog.NeedsUpgrade,
@@ -142,7 +139,7 @@ public sealed class CheckpointServer : IAsyncDisposable
     /// <param name="request">The checkpoint, and how to launch the program.</param>
     /// <param name="cancellation">Cancels the wait for in-doubt checkpoints, or for the witness.</param>
     /// <exception cref="CheckpointFailedException">The program cannot be restarted.</exception>
-    public async Task<RestartReport> RestartAsync(RestartRequest request, CancellationToken cancellation = default)
+    internal async Task<RestartReport> RestartAsync(RestartRequest request, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(request);
         await StartingAsync(request, request.Tell, cancellation).ConfigureAwait(false);

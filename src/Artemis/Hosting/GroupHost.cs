@@ -112,7 +112,7 @@ public sealed class GroupHost : IAsyncDisposable
     /// <param name="cancellation">Cancels the start.</param>
     /// <exception cref="IOException">The backup cannot start.</exception>
     /// <exception cref="CcrManagerLostException">The node's manager is unreachable.</exception>
-    public static async Task<BackupServer> KeepBackupAsync(
+    internal static async Task<BackupServer> KeepBackupAsync(
         GroupFolder folder, GroupSettings settings, string listen, string? host, ILogger logger,
         CancellationToken cancellation = default)
     {

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
@@ -10,8 +9,7 @@ namespace Ccr.Artemis;
 /// Hosts one node's part of a group, for 'ccrctl artemis join'. It outlives a kill of its processes or of the group,
 /// and restores them when the home restarts.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class GroupPart
+internal sealed class GroupPart
 {
     private const int Killed = 128 + Libc.SigKill;
     private const int LooksForFirst = 10;

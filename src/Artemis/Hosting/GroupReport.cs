@@ -6,7 +6,7 @@ namespace Ccr.Artemis;
 /// <param name="Action">Its transaction, if the journal names one.</param>
 /// <param name="Figures">Its measurements.</param>
 /// <param name="IsNext">True for the checkpoint that a restart would use.</param>
-public sealed record CheckpointReport(
+internal sealed record CheckpointReport(
     long Number, CheckpointStatus Status, string? Action, CheckpointFigures Figures, bool IsNext);
 
 /// <summary>The state of a group, as read from its directory. Reading it changes nothing.</summary>
@@ -15,7 +15,7 @@ public sealed record CheckpointReport(
 /// <param name="Server">The process ID of its checkpoint server or backup, or null.</param>
 /// <param name="Octets">The size of its segments on disk, in bytes.</param>
 /// <param name="Checkpoints">The checkpoints, oldest first.</param>
-public sealed record GroupReport(
+internal sealed record GroupReport(
     string Name, int? Program, int? Server, long Octets, IReadOnlyList<CheckpointReport> Checkpoints)
 {
     /// <summary>The configured doors.</summary>

@@ -5,7 +5,7 @@ namespace Ccr.Artemis;
 /// <param name="Damaged">The pages that do not match their hashes.</param>
 /// <param name="Segments">An error message for each segment that cannot be read at all.</param>
 /// <param name="Lost">The checkpoints that cannot be restored because of the damage.</param>
-public sealed record VerifyReport(
+internal sealed record VerifyReport(
     long Octets, IReadOnlyList<DamagedPage> Damaged, IReadOnlyList<string> Segments, IReadOnlyList<long> Lost)
 {
     /// <summary>True if nothing is damaged.</summary>

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Security.Cryptography.X509Certificates;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
@@ -7,8 +6,7 @@ using Ccr.Transport;
 namespace Ccr.Artemis;
 
 /// <summary>Finds the home of a group, for a node that wants to join it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class HomeSearch
+internal static class HomeSearch
 {
     /// <summary>Asks each trusted node for the group. It retries for some seconds while a node is silent.</summary>
     /// <param name="data">This node's data directory.</param>

@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Microsoft.Extensions.Logging;
 
 namespace Ccr.Artemis;
 
 /// <summary>The parameters of <see cref="GroupPart.ServeAsync(PartRequest, CancellationToken)"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PartRequest
+internal sealed record PartRequest
 {
     /// <summary>The part's directory.</summary>
     public required GroupFolder Folder { get; init; }

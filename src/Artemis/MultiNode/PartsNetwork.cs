@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Net;
 using System.Net.Sockets;
 using Ccr.Protocol.Messages;
@@ -9,8 +8,7 @@ namespace Ccr.Artemis;
 /// The addresses and packets of the private network between the parts of a group (jacket/parts_network.h). A host is
 /// the last number of an address there.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class PartsNetwork
+internal static class PartsNetwork
 {
     internal const int HomeHost = GroupSettings.HomeHost;
 

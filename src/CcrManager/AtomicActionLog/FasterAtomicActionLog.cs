@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using Ccr.AtomicActionLog.Recovery;
 using Ccr.AtomicActionLog.Storage;
@@ -16,8 +15,7 @@ namespace Ccr.AtomicActionLog;
 /// FasterLog lays the entries out and writes pages; what is durable, whole and complete is decided here (SEM-18), and
 /// the log stays under its limit (SEM-19). One caller at a time owns it.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class FasterAtomicActionLog : IAtomicActionLog
+internal sealed class FasterAtomicActionLog : IAtomicActionLog
 {
     /// <summary>The high-water mark is forced at most so often.</summary>
     internal const int HighWaterIntervalMs = 100;

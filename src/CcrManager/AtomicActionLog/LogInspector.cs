@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.AtomicActionLog.Recovery;
 using Ccr.AtomicActionLog.Storage;
 using Ccr.AtomicActions.Contract;
@@ -13,14 +12,12 @@ namespace Ccr.AtomicActionLog;
 /// <param name="Offset">The octet of that file at which it begins.</param>
 /// <param name="Content">What it says; null for a damage.</param>
 /// <param name="Damage">What is wrong there, in a sentence; null for a record.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record InspectedRecord(long Sequence, string File, long Offset, LogContent? Content, string? Damage);
+internal sealed record InspectedRecord(long Sequence, string File, long Offset, LogContent? Content, string? Damage);
 
 /// <summary>
 /// Reads the files of a log without changing them and without its lock, so that it works beside a running manager.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class LogInspector
+internal static class LogInspector
 {
     /// <summary>Every record, in the order of the files, and every place where one is missing or damaged.</summary>
     /// <exception cref="LogFailedException">The directory holds no log that this program can read.</exception>

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 using System.Security.Cryptography;
 using Ccr.AtomicActionLog.Storage;
 using Ccr.AtomicActions.Contract;
@@ -8,8 +7,7 @@ using Ccr.Protocol.Names;
 namespace Ccr.AtomicActionLog;
 
 /// <summary>How to open an atomic-action log.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LogOptions
+internal sealed class LogOptions
 {
     /// <summary>The least that <see cref="LimitBytes"/> may be: 16 MiB.</summary>
     public const long LimitBytesMin = 16L << 20;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Names;
 
 namespace Ccr.AtomicActionLog;
@@ -10,8 +9,7 @@ namespace Ccr.AtomicActionLog;
 /// <param name="FirstSequence">The first record found; 0 when there is none.</param>
 /// <param name="LastSequence">The last record found.</param>
 /// <param name="Kinds">How many records there are of each kind.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LogReport(
+internal sealed record LogReport(
     string Directory,
     NodeName Node,
     LogIdentity Log,

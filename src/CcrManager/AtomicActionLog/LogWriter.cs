@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.AtomicActions.Contract;
 using Ccr.Protocol.Messages;
 
@@ -12,8 +11,7 @@ namespace Ccr.AtomicActionLog;
 /// <remarks>
 /// The callbacks run on whoever writes: they only post, for a lane may itself be waiting for room here.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LogWriter : IDisposable
+internal sealed class LogWriter : IDisposable
 {
     /// <summary>Records that may wait for the log; a lane that hands over more waits for room.</summary>
     public const int QueuedRecordsMax = 65_536;

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Ccr.CcrManager;
 
 /// <summary>The limits of the manager's host, in one place. Past a limit the caller is told; others go on.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ManagerLimits
+internal static class ManagerLimits
 {
     /// <summary>Version of CCR-Link and CCR-Session that this manager speaks.</summary>
     public const int ProtocolVersion = 1;

@@ -53,7 +53,7 @@ public sealed class ActionRequest : IDisposable
     /// <param name="open">Opens the connection, until the token is cancelled.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <exception cref="CcrRefusedException">The transaction was rolled back meanwhile.</exception>
-    public Task<T> WaitToSendAsync<T>(Func<CancellationToken, Task<T>> open, CancellationToken cancellation)
+    internal Task<T> WaitToSendAsync<T>(Func<CancellationToken, Task<T>> open, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(open);
         return WaitAsync(open, _action.State.Undone, cancellation);
@@ -64,7 +64,7 @@ public sealed class ActionRequest : IDisposable
 
     /// <summary>Records that the effect of the request is unknown. The transaction becomes rollback-only.</summary>
     /// <param name="why">The reason to report, or null for a generic one.</param>
-    public void Unknown(Refusal? why = null) => End(why ?? NoAnswer);
+    internal void Unknown(Refusal? why = null) => End(why ?? NoAnswer);
 
     /// <summary>Calls <see cref="Unknown"/>, unless the request has completed.</summary>
     public void Dispose() => End(NoAnswer);

@@ -35,7 +35,7 @@ public sealed class AtomicAction : IAsyncDisposable
     public ManagerIdentity Manager => AtManager.Session.Identity;
 
     /// <summary>The locations of the transaction's Servers. Only resource libraries need them.</summary>
-    public IReadOnlyDictionary<string, ServerPlace> Places => AtServers.Places;
+    internal IReadOnlyDictionary<string, ServerPlace> Places => AtServers.Places;
 
     /// <summary>Why the transaction is rolled back or rollback-only. Null while it can still commit.</summary>
     public Refusal? RolledBackBecause => State.RolledBackBecause;

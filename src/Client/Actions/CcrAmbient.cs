@@ -10,11 +10,11 @@ public static class CcrAmbient
     /// The ambient transaction, or null. It may be that of the current TransactionScope. The getter throws if there is
     /// a transaction that cannot be identified.
     /// </summary>
-    public static AtomicAction? Action =>
+    internal static AtomicAction? Action =>
         TransactionContext.Request is null ? (TransactionContext.Current as TransactionContext.Root)?.Action : null;
 
     /// <summary>The branch of the request that a Server is handling, or null.</summary>
-    public static BranchContext? Branch => (TransactionContext.Entered as TransactionContext.Subordinate)?.Branch;
+    internal static BranchContext? Branch => (TransactionContext.Entered as TransactionContext.Subordinate)?.Branch;
 
     /// <summary>Makes this transaction ambient, until the result is disposed of.</summary>
     public static IDisposable Enter(AtomicAction action)
@@ -42,7 +42,7 @@ public static class CcrAmbient
     /// <summary>
     /// Adds a source of the ambient transaction. Sources are queried in the order in which they were added.
     /// </summary>
-    public static void AddSource(Func<AtomicAction?> source)
+    internal static void AddSource(Func<AtomicAction?> source)
     {
         ArgumentNullException.ThrowIfNull(source);
         TransactionContext.AddSource(source);

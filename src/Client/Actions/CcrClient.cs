@@ -38,7 +38,7 @@ public sealed partial class CcrClient : IAsyncDisposable, ISessionEvents
     public ManagerIdentity? Manager { get; private set; }
 
     /// <summary>This node's certificates. Resource libraries use them to connect to other nodes.</summary>
-    public TlsFolder Tls => new NodeLayout(Path.GetDirectoryName(Path.GetFullPath(_managerSocket))!).Tls;
+    internal TlsFolder Tls => new NodeLayout(Path.GetDirectoryName(Path.GetFullPath(_managerSocket))!).Tls;
 
     /// <summary>Connects to a manager.</summary>
     /// <param name="managerSocket">The path of its Unix socket (<see cref="NodeLayout.ManagerSocket"/>).</param>
@@ -130,7 +130,7 @@ public sealed partial class CcrClient : IAsyncDisposable, ISessionEvents
     /// </param>
     /// <param name="cancellation">Cancels the wait for the manager.</param>
     /// <exception cref="CcrManagerLostException">The manager is unreachable. No transaction was begun.</exception>
-    public ValueTask<AtomicAction> OpenAsync(TimeSpan? timeout = null, CancellationToken cancellation = default) =>
+    internal ValueTask<AtomicAction> OpenAsync(TimeSpan? timeout = null, CancellationToken cancellation = default) =>
         EscapedWrites.Watch(BeginAsync(timeout, isAssisted: false, cancellation));
 
     /// <summary>The names that stock drivers give have no standalone form, so their actions need a manager.</summary>
@@ -167,7 +167,10 @@ public sealed partial class CcrClient : IAsyncDisposable, ISessionEvents
     public ValueTask<AtomicAction> BeginAsync(CancellationToken cancellationToken = default) =>
         OpenAsync(null, cancellationToken);
 
-    /// <summary>Begins a transaction with a timeout, which <see cref="OpenAsync"/> describes.</summary>
+    /// <summary>
+    /// Begins a transaction that is rolled back if it has not committed within the timeout, counted from its first
+    /// prepared branch. The special values are those of <see cref="TransOpenAsync"/>.
+    /// </summary>
     /// <exception cref="CcrManagerLostException">The manager is unreachable. No transaction was begun.</exception>
     public ValueTask<AtomicAction> BeginAsync(TimeSpan timeout, CancellationToken cancellationToken = default) =>
         OpenAsync(timeout, cancellationToken);
@@ -235,7 +238,7 @@ public sealed partial class CcrClient : IAsyncDisposable, ISessionEvents
     /// Waits for the second phase of all transactions that were committed with <see cref="CloseAnswer.Decided"/> in
     /// this process. Their changes are then visible.
     /// </summary>
-    public Task WhenEndedAsync() => Ends.NoneAsync();
+    internal Task WhenEndedAsync() => Ends.NoneAsync();
 
     /// <summary>
     /// Acknowledges the received outcomes, and closes the connection. Open transactions are rolled back.

@@ -25,7 +25,7 @@ public sealed record CcrOutcome
     public IReadOnlyList<Damage> Damages { get; }
 
     /// <summary>True if the connection was lost during the commit, and the outcome was queried afterwards.</summary>
-    public bool WasAskedFor { get; }
+    internal bool WasAskedFor { get; }
 
     /// <summary>
     /// True if the transaction committed, and the call has stopped waiting for a Server that has not confirmed that.

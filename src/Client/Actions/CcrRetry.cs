@@ -53,7 +53,7 @@ public static class CcrRetry
     private static readonly CcrRetryOptions Defaults = new();
 
     /// <summary>Returns true if the failure is transient, so that a new transaction may succeed.</summary>
-    public static bool IsPassing(Refusal refusal) => refusal.Code is RefusalCode.Deadlock or RefusalCode.ServerLost
+    internal static bool IsPassing(Refusal refusal) => refusal.Code is RefusalCode.Deadlock or RefusalCode.ServerLost
         or RefusalCode.NodeUnreachable or RefusalCode.RetryLater or RefusalCode.AssociationLost
         or RefusalCode.NotBegun or RefusalCode.Timeout or RefusalCode.Stopping;
 

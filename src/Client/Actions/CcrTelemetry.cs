@@ -4,7 +4,7 @@ using System.Diagnostics.Metrics;
 namespace Ccr.Client;
 
 /// <summary>Ccr's traces and metrics, which follow OpenTelemetry's conventions.</summary>
-public static class CcrTelemetry
+internal static class CcrTelemetry
 {
     /// <summary>The name of the ActivitySource and of the Meter. Pass it to AddSource and AddMeter.</summary>
     public const string Name = "Ccr";

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -9,7 +8,6 @@ namespace Ccr.Client;
 /// prepares the branch there and ends it; the manager decides, and recovers what the application leaves behind (SEM-9).
 /// Calls come one at a time; those of different branches of an action side by side.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IApplicationBranch
 {
     /// <summary>The database's name, as its node's manager knows it.</summary>
@@ -61,8 +59,7 @@ public interface IApplicationBranch
 }
 
 /// <summary>A branch that can be committed by the thread that waits for it, so that no other is woken for it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IBlockingBranch : IApplicationBranch
+internal interface IBlockingBranch : IApplicationBranch
 {
     /// <summary>As <see cref="IApplicationBranch.CommitAloneAsync"/>, and over when it returns.</summary>
     AloneEnd CommitAlone();
@@ -71,8 +68,7 @@ public interface IBlockingBranch : IApplicationBranch
 /// <summary>
 /// A branch whose own COMMIT can be the decision about others, in the place of the manager's log (ADR 0012).
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IDecidingBranch : IApplicationBranch
+internal interface IDecidingBranch : IApplicationBranch
 {
     /// <summary>
     /// True when the other one, once prepared, says by its name that this one's database decides: whoever recovers it
@@ -122,7 +118,6 @@ internal interface IRegisteredBranch
 }
 
 /// <summary>How an enlisted branch voted.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ApplicationVoteKind
 {
     /// <summary>The database said that it is prepared.</summary>
@@ -142,7 +137,6 @@ public enum ApplicationVoteKind
 /// <param name="Kind">The vote.</param>
 /// <param name="Note">When ready: what ends it when its owner cannot, "pid=4711;xid=815".</param>
 /// <param name="Why">When refused or unknown: why.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ApplicationVote(ApplicationVoteKind Kind, string Note, Refusal? Why)
 {
     /// <summary>It changed nothing, and is over.</summary>
@@ -161,7 +155,6 @@ public sealed record ApplicationVote(ApplicationVoteKind Kind, string Note, Refu
 /// <summary>How a branch ended that was the only one of its action.</summary>
 /// <param name="Committed">True, false, or null: the answer was lost, and could not be settled.</param>
 /// <param name="Why">When not committed: why.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AloneEnd(bool? Committed, Refusal? Why)
 {
     /// <summary>

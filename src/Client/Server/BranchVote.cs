@@ -44,7 +44,7 @@ public sealed record BranchEnd(DoneOutcome Outcome, string Text)
     public DoneOutcome Outcome { get; init => field = Defined(value); } = Defined(Outcome);
 
     /// <summary>True if the branch was not found, because it had already been finished elsewhere.</summary>
-    public bool WasGone { get; init; }
+    internal bool WasGone { get; init; }
 
     /// <summary>The branch is committed.</summary>
     public static BranchEnd Committed { get; } = new(DoneOutcome.Committed, "");

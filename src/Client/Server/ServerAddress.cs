@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Messages;
 using Ccr.Transport;
@@ -6,8 +5,7 @@ using Ccr.Transport;
 namespace Ccr.Client;
 
 /// <summary>Where a Server is: for Servers that reach another one beside an atomic action's own messages.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ServerAddress
+internal static class ServerAddress
 {
     /// <summary>Asks the node's Location Server, which asks the other nodes afresh.</summary>
     /// <param name="locationSocket">The path of its Unix socket (<see cref="NodeLayout.LocationSocket"/>).</param>

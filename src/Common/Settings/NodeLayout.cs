@@ -27,47 +27,47 @@ public sealed class NodeLayout
     public string LocationSocket => In("location.sock");
 
     /// <summary>The file Server's Unix-domain socket.</summary>
-    public string FilesSocket => In("files.sock");
+    internal string FilesSocket => In("files.sock");
 
     /// <summary>The directory of the transaction log.</summary>
-    public string LogDirectory => In("log");
+    internal string LogDirectory => In("log");
 
     /// <summary>The file that lists the manager's peers.</summary>
-    public string PeersFile => In("peers");
+    internal string PeersFile => In("peers");
 
     /// <summary>The file that lists the node's databases. Only the manager's user can read it.</summary>
-    public string DatabasesFile => In("databases.json");
+    internal string DatabasesFile => In("databases.json");
 
     /// <summary>The node's certificates, and those of the nodes that it trusts.</summary>
-    public TlsFolder Tls => new(In("tls"));
+    internal TlsFolder Tls => new(In("tls"));
 
     /// <summary>The directory of recorded trace events.</summary>
-    public string TraceDirectory => In("trace");
+    internal string TraceDirectory => In("trace");
 
     /// <summary>The root of the files that the file Server serves.</summary>
-    public string FilesDirectory => In("files");
+    internal string FilesDirectory => In("files");
 
     /// <summary>The file Server's own state: its prepared branches and its incarnation.</summary>
-    public string FilesStateDirectory => In("files-state");
+    internal string FilesStateDirectory => In("files-state");
 
     /// <summary>One line: where the manager listens for its peers, HOST:PORT.</summary>
-    public string ManagerAddressFile => In("manager.address");
+    internal string ManagerAddressFile => In("manager.address");
 
     /// <summary>Holds "osi:HOST:PORT" if the manager has an OSI listener.</summary>
     internal string OsiAddressFile => In("osi.address");
 
     /// <summary>One line: where the Location Server listens for its peers, HOST:PORT.</summary>
-    public string LocationAddressFile => In("location.address");
+    internal string LocationAddressFile => In("location.address");
 
     /// <summary>One line: where the file Server listens, "unix:PATH" or "tcp:HOST:PORT".</summary>
-    public string FilesAddressFile => In("files.address");
+    internal string FilesAddressFile => In("files.address");
 
     /// <summary>Exists in a temporary directory that is deleted with its process (ADR 0021).</summary>
     internal string TemporaryMark => In("temporary.lock");
 
     /// <summary>Creates the data directory if it is missing, accessible only to its owner.</summary>
     /// <exception cref="IOException">It cannot be created.</exception>
-    public void CreateRoot()
+    internal void CreateRoot()
     {
         try
         {
@@ -109,7 +109,7 @@ public sealed class NodeLayout
     /// </summary>
     /// <remarks>Call <see cref="Prepare"/> first.</remarks>
     /// <exception cref="IOException">Another process has it; the message names that process.</exception>
-    public IDisposable Claim(string service)
+    internal IDisposable Claim(string service)
     {
         string pidFile = In(service + ".pid");
         FileStream claim;
@@ -134,7 +134,7 @@ public sealed class NodeLayout
     }
 
     /// <summary>Replaces an address file atomically.</summary>
-    public static void WriteAddress(string path, string address)
+    internal static void WriteAddress(string path, string address)
     {
         string fresh = $"{path}.{Environment.ProcessId}.new";
         File.WriteAllText(fresh, address + "\n");
@@ -143,7 +143,7 @@ public sealed class NodeLayout
     }
 
     /// <summary>Reads an address file. Returns null if it does not exist.</summary>
-    public static string? ReadAddress(string path)
+    internal static string? ReadAddress(string path)
     {
         try
         {

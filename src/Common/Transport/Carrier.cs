@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using System.Net.Sockets;
 
 namespace Ccr.Transport;
 
 /// <summary>What carries the octets of a connection, in both directions: a socket, or memory of this process.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract class Carrier : IDisposable
+internal abstract class Carrier : IDisposable
 {
     private protected Carrier()
     {

@@ -1,13 +1,10 @@
-using System.ComponentModel;
-
 namespace Ccr.Transport;
 
 /// <summary>
 /// What root makes in a folder of the services' user belongs to that user: else the services, and the next command by
 /// that user, may not use it.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class FolderOwner
+internal static class FolderOwner
 {
     /// <summary>Gives a new file or folder to the owner of the folder that it is in. Only root has to.</summary>
     public static void Take(string path)

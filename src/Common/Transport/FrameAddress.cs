@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Net;
@@ -9,8 +8,7 @@ using Ccr.Protocol;
 namespace Ccr.Transport;
 
 /// <summary>Where a listener is: "unix:PATH" or "tcp:HOST:PORT" (an IPv6 host in brackets).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record FrameAddress
+internal sealed record FrameAddress
 {
     private FrameAddress(string? path, string? host, int port)
     {

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
@@ -7,8 +6,7 @@ using Ccr.Protocol.Names;
 namespace Ccr.Transport;
 
 /// <summary>Connects to a <see cref="FrameListener"/>. It tries once: repeat it from outside.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class FrameDialer
+internal static class FrameDialer
 {
     /// <summary>Connects.</summary>
     /// <param name="address">"unix:PATH" or "tcp:HOST:PORT".</param>

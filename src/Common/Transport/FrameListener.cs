@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.ComponentModel;
 using System.Net;
 using System.Net.Sockets;
 
@@ -10,8 +9,7 @@ namespace Ccr.Transport;
 /// (under TLS with both ends proved; else of the loopback interface, the user's id checked), and gives the frames of
 /// all of them to one sink. On Windows a named pipe stands for the Unix socket.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class FrameListener : IAsyncDisposable
+internal sealed class FrameListener : IAsyncDisposable
 {
     private const string Stopping = "The listener is stopping.";
 

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Ccr.Transport;
 
 /// <summary>How a listener treats those who connect.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record FrameListenerOptions
+internal sealed record FrameListenerOptions
 {
     /// <summary>Connections at a time; one more is closed at once, with a line in the log.</summary>
     public int ConnectionsMax { get; init; } = TransportLimits.ConnectionsMax;

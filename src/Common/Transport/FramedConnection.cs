@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Net.Sockets;
 using Ccr.Protocol.Ber;
 
@@ -11,8 +10,7 @@ namespace Ccr.Transport;
 /// Sending may be done from any thread. A peer whose machine vanished is noticed by the kernel, late
 /// (<see cref="TransportLimits.KeepAliveAfterSeconds"/>); who must know sooner asks in its own protocol.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class FramedConnection : IAsyncDisposable
+internal sealed class FramedConnection : IAsyncDisposable
 {
     [ThreadStatic]
     private static FramedConnection? s_calledBack;

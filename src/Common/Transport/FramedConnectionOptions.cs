@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Ccr.Protocol;
 
 namespace Ccr.Transport;
 
 /// <summary>The limits of one connection.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record FramedConnectionOptions
+internal sealed record FramedConnectionOptions
 {
     /// <summary>Octets of one received or sent frame, its header included. Past it the connection is closed.</summary>
     public int FrameOctetsMax { get; init; } = Limits.FrameOctetsMax;

@@ -1,13 +1,10 @@
-using System.ComponentModel;
-
 namespace Ccr.Transport;
 
 /// <summary>
 /// Who receives the frames of a connection. The calls of one connection never overlap, and come on the thread that
 /// received the octets: an implementation must not block, or it holds up every connection that this thread serves.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IFrameSink
+internal interface IFrameSink
 {
     /// <summary>The first call, before any frame: set <see cref="FramedConnection.Tag"/> here.</summary>
     void OnOpened(FramedConnection connection)

@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using System.Text;
 using System.Text.RegularExpressions;
 
 namespace Ccr.Transport;
 
 /// <summary>The folders and small files of a node, the same on every system. For Ccr's own libraries.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static partial class NodeFiles
+internal static partial class NodeFiles
 {
     private const int TextMax = 16 << 20;
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol;
 
 namespace Ccr.Transport;
@@ -10,8 +9,7 @@ namespace Ccr.Transport;
 /// </summary>
 /// <param name="log">Receives the lines, with control characters escaped. Null discards them.</param>
 /// <param name="time">The clock.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RareWords(Action<string>? log, TimeProvider time)
+internal sealed class RareWords(Action<string>? log, TimeProvider time)
 {
     private readonly Lock _lock = new();
     private ITimer? _window;

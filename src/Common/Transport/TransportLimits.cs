@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Ccr.Transport;
 
 /// <summary>The limits of the transport, in one place.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class TransportLimits
+internal static class TransportLimits
 {
     /// <summary>Octets that may wait to be sent on one connection.</summary>
     public const int OutOctetsMax = 8 << 20;

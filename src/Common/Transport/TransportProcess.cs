@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Ccr.Transport;
 
 /// <summary>What a whole process may choose for the sake of its connections.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class TransportProcess
+internal static class TransportProcess
 {
     private const string InlineCompletions = "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS";
 

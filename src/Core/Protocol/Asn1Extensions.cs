@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Formats.Asn1;
 using Ccr.Protocol.Apdus;
 using Ccr.Protocol.Names;
@@ -11,8 +10,7 @@ namespace Ccr.Protocol;
 /// <see cref="AsnContentException"/> for octets that are no such value. Our own frames go through
 /// <see cref="Ber.BerReader"/>, which never throws (docs/adr/0002-own-codec-and-asn1-extensions.md).
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class Asn1Extensions
+internal static class Asn1Extensions
 {
     private static readonly Asn1Tag Name = new(TagClass.ContextSpecific, 0);
     private static readonly Asn1Tag Side = new(TagClass.ContextSpecific, 1);

@@ -1,12 +1,9 @@
-using System.ComponentModel;
-
 namespace Ccr.Protocol;
 
 /// <summary>
 /// Every limit of the protocol and of the core, in one place. Past a limit the caller is told; others go on.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class Limits
+internal static class Limits
 {
     /// <summary>Octets of a node's name (SEM-7).</summary>
     public const int NodeNameOctetsMax = 24;

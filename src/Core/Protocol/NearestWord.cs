@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Ccr.Protocol;
 
 /// <summary>Finds what somebody meant by a word that there is not.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class NearestWord
+internal static class NearestWord
 {
     /// <summary>"'Knid' is no setting: did you mean Kind? There are ...": the guess only where it is near.</summary>
     /// <param name="wrong">What is wrong, without a full stop.</param>

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using System.Text;
 
@@ -8,8 +7,7 @@ namespace Ccr.Protocol;
 /// Text of others as it may stand in a line for people: what would move the cursor, change colours, begin a new line or
 /// turn the direction of reading is written as its number.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class Printable
+internal static class Printable
 {
     /// <summary>The text, with each such character as <c>\u001B</c>; the same text where it has none.</summary>
     public static string Of(string text)

@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using System.Text;
 
 namespace Ccr.Protocol;
 
 /// <summary>Words of shell lines that are printed for copying.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ShellWord
+internal static class ShellWord
 {
     private const string Plain = "%+,-./:=@_";
 

@@ -4,7 +4,7 @@ using Ccr.Client;
 namespace Ccr.Resources.Xa;
 
 /// <content>Ends or watches the branch's session from another connection.</content>
-public sealed partial class XaBranch
+internal sealed partial class XaBranch
 {
     async Task ISessionBranch.AbortAsync(string why, Action<string> log)
     {

@@ -4,7 +4,7 @@ using Ccr.Client;
 namespace Ccr.Resources.Xa;
 
 /// <content>What the <see cref="DeadlockDetector"/> sees of a branch, and how it stops a victim.</content>
-public sealed partial class XaBranch
+internal sealed partial class XaBranch
 {
     private const int Committing = -1;
 

@@ -7,7 +7,7 @@ namespace Ccr.Resources.Xa;
 /// After a switchover, sessions still lead to the former primary, which is read-only by then. The write is retried, and
 /// the pool drops its sessions.
 /// </content>
-public sealed partial class XaBranch
+internal sealed partial class XaBranch
 {
     private static readonly TimeSpan InquiryTimeout = TimeSpan.FromSeconds(2);
 

@@ -4,7 +4,7 @@ using Ccr.Client;
 namespace Ccr.Resources.Xa;
 
 /// <content>The isolation level of a branch that has begun. A stronger one is never ignored.</content>
-public sealed partial class XaBranch
+internal sealed partial class XaBranch
 {
     private IsolationLevel? _effectiveLevel;
 

@@ -5,7 +5,7 @@ using Ccr.Protocol.Messages;
 namespace Ccr.Resources.Xa;
 
 /// <content>A rollback that leaves writes behind. A retry would repeat those writes.</content>
-public sealed partial class XaBranch
+internal sealed partial class XaBranch
 {
     bool ISessionBranch.MayKeepWrites => Where.TwoPhase is { MayKeepWrites: true } && !IsReadOnly;
 

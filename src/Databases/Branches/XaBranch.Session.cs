@@ -7,7 +7,7 @@ using Ccr.Protocol.Messages;
 namespace Ccr.Resources.Xa;
 
 /// <content>The branch's session: its errors, who may use it, and when it returns to the pool.</content>
-public sealed partial class XaBranch
+internal sealed partial class XaBranch
 {
     private static readonly TimeSpan LastStatement = TimeSpan.FromSeconds(1); // hears that its connection is ended
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Data;
 using System.Data.Common;
 using Ccr.Client;
@@ -12,8 +11,7 @@ namespace Ccr.Resources.Xa;
 /// A branch of an atomic action in a database, on a connection of the application (SEM-9). Its name has its whole
 /// identity. Each response of the database is checked, and no error of the second phase is hidden.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class XaBranch
+internal sealed partial class XaBranch
     : IDecidingBranch, IBlockingBranch, IRegisteredBranch, IObservableBranch, ISessionBranch, ISavepointBranch
 {
     private readonly BranchKind _kind;

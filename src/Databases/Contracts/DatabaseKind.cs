@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Data.Common;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
@@ -8,7 +7,6 @@ namespace Ccr.Resources.Databases;
 /// <summary>A kind of database: this row, and its dialect, are all that a node has to know of it.</summary>
 /// <param name="Name">What registrations call it: "postgresql".</param>
 /// <param name="Dialect">Its words.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record DatabaseKind(string Name, XaDialect Dialect)
 {
     /// <summary>Other names that people use for it; the first is suggested where a name is misspelt.</summary>

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Ccr.Resources.Databases;
 
 /// <summary>The limits and waits of a node's databases, in one place.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class DatabaseLimits
+internal static class DatabaseLimits
 {
     /// <summary>Databases of one node.</summary>
     public const int DatabasesMax = 256;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Data;
 using System.Data.Common;
 using System.Net.Sockets;
@@ -12,7 +11,6 @@ namespace Ccr.Resources.Xa;
 /// Stateless: what a branch is called is a text, <see cref="NativeName"/>'s or a scan's. A connection is used by one
 /// caller at a time. What a database or driver says is returned as a value; only a misuse is thrown.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract partial class XaDialect : ISessionDialect
 {
     /// <summary>"PostgreSQL", for sentences.</summary>

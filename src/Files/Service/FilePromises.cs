@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -10,8 +9,7 @@ namespace Ccr.Resources.Files;
 /// What the file Server of a stopped node has promised. Where the log that it was promised to is lost, nobody else can
 /// end it: an operator does, once he knows how the atomic action has ended elsewhere.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class FilePromises : IDisposable
+internal sealed class FilePromises : IDisposable
 {
     private readonly FileStore _store;
     private readonly IDisposable _claim;

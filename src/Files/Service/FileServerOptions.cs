@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text;
 using Ccr.Client;
 using Ccr.Protocol;
@@ -8,8 +7,7 @@ using Ccr.Transport;
 namespace Ccr.Resources.Files;
 
 /// <summary>How a file Server is set up. What is left empty follows from the node's name and data directory.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class FileServerOptions
+internal sealed class FileServerOptions
 {
     /// <summary>The node's name.</summary>
     public string Node { get; set; } = "";

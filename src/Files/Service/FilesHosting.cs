@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Client.Settings;
 using Ccr.Resources.Files.Service;
 using Microsoft.Extensions.DependencyInjection;
@@ -9,8 +8,7 @@ using Microsoft.Extensions.Logging;
 namespace Ccr.Resources.Files;
 
 /// <summary>The file Server as a part of a generic host.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class FilesHosting
+internal static class FilesHosting
 {
     /// <summary>Runs a node's file Server in this host.</summary>
     public static IServiceCollection AddCcrFiles(this IServiceCollection services, Action<FileServerOptions> configure)
@@ -28,8 +26,7 @@ public static class FilesHosting
 }
 
 /// <summary>Starts and stops the file Server with its host, and stops the host when an outcome is unknown.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class FilesHostedService(
+internal sealed class FilesHostedService(
     FileServerOptions options, TimeProvider time, IHostApplicationLifetime lifetime, ILogger<FilesHostedService> log)
     : IHostedService
 {

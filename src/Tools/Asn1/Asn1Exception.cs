@@ -1,7 +1,7 @@
 namespace Ccr.Asn1;
 
 /// <summary>A module, a value or an encoding is wrong. The message is a sentence that says where and what.</summary>
-public sealed class Asn1Exception : Exception
+internal sealed class Asn1Exception : Exception
 {
     /// <inheritdoc/>
     public Asn1Exception()

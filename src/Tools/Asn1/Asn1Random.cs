@@ -8,7 +8,7 @@ namespace Ccr.Asn1;
 /// </summary>
 /// <param name="schema">The schema, which says what an EXTERNAL of the data context holds.</param>
 /// <param name="seed">The seed.</param>
-public sealed class Asn1Random(Asn1Schema schema, int seed)
+internal sealed class Asn1Random(Asn1Schema schema, int seed)
 {
     private const int ItemsMax = 3;
     private const int LeafDepth = 12;

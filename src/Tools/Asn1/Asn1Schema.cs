@@ -10,13 +10,13 @@ namespace Ccr.Asn1;
 /// <param name="Module">The module of the type.</param>
 /// <param name="Value">The value.</param>
 /// <param name="UnknownCount">How many elements inside it this version does not know; 0: all is understood.</param>
-public sealed record Asn1Match(string Module, Asn1Value Value, int UnknownCount);
+internal sealed record Asn1Match(string Module, Asn1Value Value, int UnknownCount);
 
 /// <summary>
 /// The types of a set of ASN.1 modules, with a codec that works by them: slow, strict, and independent of the
 /// protocol's own, so that each checks the other.
 /// </summary>
-public sealed class Asn1Schema
+internal sealed class Asn1Schema
 {
     private static readonly (string Module, string Type)[] Frames =
     [

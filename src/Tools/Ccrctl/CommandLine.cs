@@ -12,7 +12,7 @@ using Ccr.Protocol.Messages;
 namespace Ccr.Ccrctl;
 
 /// <summary>ccrctl as a whole: its commands, its help, and how failures become exit codes.</summary>
-public static class CommandLine
+internal static class CommandLine
 {
     /// <summary>What the user typed to get here; ./ccr sets it, so that examples can be pasted.</summary>
     internal static string InvokedAs => Environment.GetEnvironmentVariable("CCR_INVOKED_AS") ?? "ccrctl";

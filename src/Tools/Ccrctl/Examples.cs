@@ -5,7 +5,7 @@ namespace Ccr.Ccrctl;
 /// <summary>
 /// Examples for --help. They work when pasted after the README's two "up" commands, in the folder where those ran.
 /// </summary>
-public static class Examples
+internal static class Examples
 {
     /// <summary>The data folder of the README's first node.</summary>
     public const string Data = "data/tokyo";

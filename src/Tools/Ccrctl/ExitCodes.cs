@@ -1,7 +1,7 @@
 namespace Ccr.Ccrctl;
 
 /// <summary>What ccrctl's exit code means; printed by --help, and a promise to scripts.</summary>
-public static class ExitCodes
+internal static class ExitCodes
 {
     /// <summary>Done; for run: committed.</summary>
     public const int Done = 0;
@@ -35,7 +35,7 @@ public static class ExitCodes
 }
 
 /// <summary>Ends a command with a sentence for the user and an exit code.</summary>
-public sealed class CommandFailedException(int exitCode, string message, Exception? inner = null)
+internal sealed class CommandFailedException(int exitCode, string message, Exception? inner = null)
     : Exception(message, inner)
 {
     /// <summary>One of <see cref="ExitCodes"/>.</summary>

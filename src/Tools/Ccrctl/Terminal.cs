@@ -9,7 +9,7 @@ namespace Ccr.Ccrctl;
 /// <summary>
 /// Where a command prints, and where it asks. Data go to the output, everything else to the error stream.
 /// </summary>
-public sealed class Terminal
+internal sealed class Terminal
 {
     private const string Empty = "-"; // so that a program that parts a line at spaces counts the same fields everywhere
 

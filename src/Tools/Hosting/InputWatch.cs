@@ -6,7 +6,7 @@ namespace Ccr.Services.Hosting;
 /// Stops the service when its standard input ends, if the environment variable <c>CCR_STOP_WITH_INPUT</c> is 1. Whoever
 /// starts a service with a pipe there leaves none behind, even when it dies by kill -9.
 /// </summary>
-public sealed class InputWatch(IHostApplicationLifetime lifetime) : IHostedService
+internal sealed class InputWatch(IHostApplicationLifetime lifetime) : IHostedService
 {
     /// <summary>The name of the environment variable.</summary>
     public const string Variable = "CCR_STOP_WITH_INPUT";

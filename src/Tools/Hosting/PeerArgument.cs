@@ -3,7 +3,7 @@ using Ccr.Protocol.Names;
 namespace Ccr.Services.Hosting;
 
 /// <summary>A peer as a user writes it: NAME=HOST:PORT.</summary>
-public static class PeerArgument
+internal static class PeerArgument
 {
     /// <summary>Reads one.</summary>
     /// <exception cref="ArgumentException">It is none; the message says what one looks like.</exception>

@@ -7,7 +7,7 @@ namespace Ccr.Services.Hosting;
 /// <param name="name">"location": its section of the settings is Location.</param>
 /// <param name="options">The options that this section sets.</param>
 /// <param name="add">Adds the service to a host.</param>
-public sealed class ServicePart(
+internal sealed class ServicePart(
     string name,
     [DynamicallyAccessedMembers(ServiceSettings.Settings)] Type options,
     Action<IServiceCollection, ServiceSettings> add)

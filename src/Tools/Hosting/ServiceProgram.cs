@@ -14,7 +14,7 @@ using Microsoft.Extensions.Options;
 namespace Ccr.Services.Hosting;
 
 /// <summary>What the programs of the three services have in common.</summary>
-public static class ServiceProgram
+internal static class ServiceProgram
 {
     /// <summary>It ran and was stopped.</summary>
     public const int ExitStopped = 0;

@@ -12,7 +12,7 @@ namespace Ccr.Services.Hosting;
 /// services share, and the service's own section. Later sources win: appsettings.json, the file of --config, CCR_
 /// variables, arguments.
 /// </summary>
-public sealed class ServiceSettings
+internal sealed class ServiceSettings
 {
     /// <summary>What a service's options must keep when the program is compiled to native code.</summary>
     internal const DynamicallyAccessedMemberTypes Settings = DynamicallyAccessedMemberTypes.PublicProperties;

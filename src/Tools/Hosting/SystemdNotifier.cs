@@ -9,7 +9,7 @@ namespace Ccr.Services.Hosting;
 /// Tells systemd when the service is ready and when it stops (sd_notify(3)); elsewhere nothing. .NET's own package does
 /// so only where systemd is the program's parent.
 /// </summary>
-public sealed class SystemdNotifier(IHostApplicationLifetime lifetime) : IHostedService
+internal sealed class SystemdNotifier(IHostApplicationLifetime lifetime) : IHostedService
 {
     internal static string? SocketPath =>
         Environment.GetEnvironmentVariable("NOTIFY_SOCKET") is { Length: > 1 } path && Platform.IsLinux

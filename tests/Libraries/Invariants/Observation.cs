@@ -12,7 +12,7 @@ public abstract record Observation(NodeName Node);
 /// <summary>
 /// This record is durable: a force that covers it has ended; or a restart found it, though no force of it had ended.
 /// </summary>
-public sealed record RecordDurable(NodeName Node, LogContent Content) : Observation(Node);
+internal sealed record RecordDurable(NodeName Node, LogContent Content) : Observation(Node);
 
 /// <summary>The manager died, and with it all that was volatile.</summary>
 public sealed record ManagerDied(NodeName Node) : Observation(Node);
@@ -22,18 +22,18 @@ public sealed record ManagerDied(NodeName Node) : Observation(Node);
 /// <param name="Peer">To whom.</param>
 /// <param name="Link">The harness's number of the connection: the same at both ends, never used twice.</param>
 /// <param name="Message">The frame; its association is numbered within the link.</param>
-public sealed record FrameLeft(NodeName Node, NodeName Peer, long Link, AssociationMessage Message) : Observation(Node);
+internal sealed record FrameLeft(NodeName Node, NodeName Peer, long Link, AssociationMessage Message) : Observation(Node);
 
 /// <summary>An answer was given to a Client: DoneCommit, RolledBack, OutcomeIs; others are ignored.</summary>
 public sealed record ClientTold(NodeName Node, SessionMessage Message) : Observation(Node);
 
 /// <summary>An order of the manager was given to a Server of its node: Commit, RollbackBranch ...</summary>
-public sealed record ServerOrdered(NodeName Node, BranchMessage Order) : Observation(Node);
+internal sealed record ServerOrdered(NodeName Node, BranchMessage Order) : Observation(Node);
 
 /// <summary>A Server voted; a promise is durable there before this is observed.</summary>
 /// <param name="Node">Its node.</param>
 /// <param name="Vote">Ready, NoChange or BranchRefused, as the Server sends it.</param>
-public sealed record ServerVoted(NodeName Node, BranchMessage Vote) : Observation(Node);
+internal sealed record ServerVoted(NodeName Node, BranchMessage Vote) : Observation(Node);
 
 /// <summary>What a branch did at a Server is durably committed, or undone.</summary>
 /// <param name="Node">The Server's node.</param>

@@ -6,7 +6,7 @@ using Ccr.Protocol.Messages;
 namespace Ccr.Fuzz.Targets;
 
 /// <summary>Everything that decodes octets of others, behind one number each.</summary>
-public static class Decoders
+internal static class Decoders
 {
     /// <summary>The names, by number.</summary>
     public static IReadOnlyList<string> Names { get; } =

@@ -44,7 +44,7 @@ internal static class OrdersApp
         string customer, int amount, CcrClient client, XaDatabase database, IHttpClientFactory http,
         CancellationToken cancellation)
     {
-        await using AtomicAction action = await client.OpenAsync(cancellation: cancellation);
+        await using AtomicAction action = await client.BeginAsync(cancellation);
         using IDisposable entered = CcrAmbient.Enter(action);
 
         XaConnection orders = await database.OpenAsync(cancellation: cancellation);

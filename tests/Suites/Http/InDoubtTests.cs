@@ -19,7 +19,7 @@ public sealed class InDoubtTests(World world)
     [Theory]
     [InlineData("after-force:log-commit", OrphanDecision.Rollback)]
     [InlineData("before-force:log-commit", OrphanDecision.Commit)]
-    public async Task By_hand_against_the_superior_is_recorded_and_is_damage_when_that_comes_back(
+    internal async Task By_hand_against_the_superior_is_recorded_and_is_damage_when_that_comes_back(
         string failpoint, OrphanDecision byHand)
     {
         bool commits = byHand == OrphanDecision.Commit;
@@ -51,7 +51,7 @@ public sealed class InDoubtTests(World world)
     [Theory]
     [InlineData("after-force:log-commit", OrphanDecision.Commit)]
     [InlineData("before-force:log-commit", OrphanDecision.Rollback)]
-    public async Task By_hand_as_the_superior_decided_is_no_damage(string failpoint, OrphanDecision byHand)
+    internal async Task By_hand_as_the_superior_decided_is_no_damage(string failpoint, OrphanDecision byHand)
     {
         bool commits = byHand == OrphanDecision.Commit;
         await using TestService stock = await TestService.StartAsync(

@@ -24,7 +24,7 @@ public sealed class TransactionJournalTests
     [InlineData("fffff", 31, HealthLevel.Critical)]
     [InlineData("ffcffff", 31, HealthLevel.Ok)]
     [InlineData("ffffffff", 240, HealthLevel.Ok)]
-    public void Failures_are_a_problem_when_they_are_many_or_in_a_row(string outcomes, int pause, HealthLevel level)
+    internal void Failures_are_a_problem_when_they_are_many_or_in_a_row(string outcomes, int pause, HealthLevel level)
     {
         foreach (char outcome in outcomes)
         {
@@ -40,7 +40,7 @@ public sealed class TransactionJournalTests
     [Theory]
     [InlineData(true, HealthLevel.Ok)]
     [InlineData(false, HealthLevel.Critical)]
-    public void Violated_constraints_are_no_problem_while_other_transactions_commit(bool commits, HealthLevel level)
+    internal void Violated_constraints_are_no_problem_while_other_transactions_commit(bool commits, HealthLevel level)
     {
         End(commits ? 'c' : 'a');
         for (int i = 0; i < 10; i++)

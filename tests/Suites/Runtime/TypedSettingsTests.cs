@@ -102,14 +102,14 @@ public sealed class TypedSettingsTests(Servers servers, ITestOutputHelper output
         using IHost host = HostOf(
             services => services.AddCcr(), $"Ccr:LogFolder={Folder}", "Ccr:ServeAs=billing",
             "Ccr:RecoveryTimeoutMs=5s", "Ccr:LogLimitBytes=256MB", "Ccr:ScanIntervalMs=1min", "CcrEmbedded:QuietMs=2s",
-            "CcrService:RequestWaitMs=3s", "CcrService:ProvenRequestOnly=false", "Ccr:Access:Grup=ccr",
+            "CcrService:RequestWaitMs=3s", "CcrService:OneRequestAtTime=false", "Ccr:Access:Grup=ccr",
             "CcrEmbedded:SlotMax=2", "Ccr:Services=http://billing/", "CcrService:Name=other");
         await host.StartAsync();
         await host.StopAsync();
 
         string[] expected =
         [
-            "did you mean ProvenRequestsOnly?", "did you mean Group?", "did you mean SlotsMax?",
+            "did you mean OneRequestAtATime?", "did you mean Group?", "did you mean SlotsMax?",
             "Ccr:Services is a single value", "CcrService:Name is ignored",
         ];
         Assert.All(expected, words => Assert.StartsWith("Warning", Assert.Single(Seen.Lines(words))));

@@ -1,7 +1,7 @@
 namespace Ccr.Artemis;
 
 /// <summary>A checkpoint could not be taken or restored. The message gives the cause.</summary>
-public sealed class CheckpointFailedException(string message, Exception? inner = null) : Exception(message, inner);
+internal sealed class CheckpointFailedException(string message, Exception? inner = null) : Exception(message, inner);
 
 /// <summary>
 /// Takes one checkpoint for <see cref="CheckpointPipeline"/>: pauses the program, captures its files, resumes it, and

@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using System.Diagnostics;
 
 namespace Ccr.Artemis;
 
 /// <summary>Adds a command to a group that runs on this machine.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class GroupJoin
+internal static class GroupJoin
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan BuildTimeout = TimeSpan.FromSeconds(10);

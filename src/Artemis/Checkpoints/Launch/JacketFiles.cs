@@ -44,7 +44,7 @@ public static class JacketFiles
     /// <summary>
     /// Starts the process that restores a checkpoint. Call it from <see cref="RestartRequest.Launch"/>.
     /// </summary>
-    public static Process Restart(GroupFolder group, RestartLaunch launch)
+    internal static Process Restart(GroupFolder group, RestartLaunch launch)
     {
         ArgumentNullException.ThrowIfNull(group);
         ArgumentNullException.ThrowIfNull(launch);
@@ -92,7 +92,7 @@ public static class JacketFiles
 /// <param name="MonotonicNs">
 /// The value of CLOCK_MONOTONIC at the checkpoint. The program's clock continues from it.
 /// </param>
-public sealed record RestartLaunch(long Number, ulong MonotonicNs)
+internal sealed record RestartLaunch(long Number, ulong MonotonicNs)
 {
     /// <summary>The library that the program had loaded then; null: the installed one.</summary>
     internal PinnedJacket? Library { get; init; }

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 
@@ -8,8 +7,7 @@ namespace Ccr.Artemis;
 /// Forwards signals to a launched program, and keeps this process alive until the program exits. Signals from the
 /// terminal reach the program directly.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ProgramSignals : IDisposable
+internal sealed class ProgramSignals : IDisposable
 {
     private const int Hup = 1, Usr1 = 10, Usr2 = 12, Alrm = 14, Term = 15, Winch = 28;
 

@@ -6,7 +6,7 @@ namespace Ccr.Artemis;
 /// <param name="Segment">The name of the segment file.</param>
 /// <param name="Offset">The page's offset in that file.</param>
 /// <param name="Address">The page's address in memory, or its offset in a file of the program.</param>
-public sealed record DamagedPage(string Segment, long Offset, ulong Address);
+internal sealed record DamagedPage(string Segment, long Offset, ulong Address);
 
 /// <summary>
 /// Verifies pages against their hashes on all CPUs, before a restart and for 'artemis verify'. Pages that are adjacent

@@ -4,7 +4,7 @@ using Ccr.Protocol.Names;
 namespace Ccr.Artemis;
 
 /// <summary>The parameters of <see cref="CheckpointServer.RestartAsync"/>.</summary>
-public sealed record RestartRequest
+internal sealed record RestartRequest
 {
     /// <summary>The number of the checkpoint to restore, or null for the latest committed one.</summary>
     public long? At { get; init; }
@@ -46,7 +46,7 @@ public sealed record RestartRequest
 /// <param name="Pages">The number of pages in the checkpoint.</param>
 /// <param name="Files">The number of files that were restored.</param>
 /// <param name="Ended">Completes with the program's exit code.</param>
-public sealed record RestartReport(long Number, long Pages, int Files, Task<int> Ended);
+internal sealed record RestartReport(long Number, long Pages, int Files, Task<int> Ended);
 
 /// <summary>
 /// One restart, run by <c>CheckpointServer.RestartAsync</c>. It resolves in-doubt checkpoints, chooses one, verifies

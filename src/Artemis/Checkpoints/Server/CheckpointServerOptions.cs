@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 namespace Ccr.Artemis;
 
 /// <summary>The group that a checkpoint server or a backup serves, and its transaction manager.</summary>
-public sealed record CheckpointServerOptions
+internal sealed record CheckpointServerOptions
 {
     /// <summary>The group's directory.</summary>
     public required GroupFolder Folder { get; init; }

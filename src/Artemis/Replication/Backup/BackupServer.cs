@@ -8,7 +8,7 @@ namespace Ccr.Artemis;
 /// checkpoint commits on both nodes or on neither. It registers under the name that the group's checkpoint server would
 /// have on this node, so that a restart here finds the prepared branches.
 /// </summary>
-public sealed class BackupServer : IAsyncDisposable
+internal sealed class BackupServer : IAsyncDisposable
 {
     internal const string Kind = "artemis-backup";
 

@@ -5,7 +5,7 @@ using System.Text;
 namespace Ccr.Artemis;
 
 /// <summary>A node's role in a group that has a witness.</summary>
-public enum PairingRole
+internal enum PairingRole
 {
     /// <summary>The program runs here, and no checkpoint commits without the backup.</summary>
     Primary,

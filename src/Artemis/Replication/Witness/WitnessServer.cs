@@ -12,7 +12,7 @@ namespace Ccr.Artemis;
 /// Decides whether the primary or the backup continues when they lose contact: the first claim wins. It stores a small
 /// file for each decision, and serves any number of groups.
 /// </summary>
-public sealed class WitnessServer : IAsyncDisposable
+internal sealed class WitnessServer : IAsyncDisposable
 {
     private readonly FileStream _claim;
     private readonly FrameListener _listener;

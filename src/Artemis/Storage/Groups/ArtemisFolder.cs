@@ -1,7 +1,7 @@
 namespace Ccr.Artemis;
 
 /// <summary>The directory that holds all groups of a user.</summary>
-public static class ArtemisFolder
+internal static class ArtemisFolder
 {
     /// <summary>The default location, in the user's state directory (XDG_STATE_HOME).</summary>
     public static string Default

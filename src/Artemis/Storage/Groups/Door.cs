@@ -13,7 +13,7 @@ namespace Ccr.Artemis;
 /// </param>
 /// <param name="Port">The port outside the group.</param>
 /// <param name="InnerPort">The port on the loopback interface of the group's network.</param>
-public sealed record Door(bool LeadsIn, string Host, int Port, int InnerPort)
+internal sealed record Door(bool LeadsIn, string Host, int Port, int InnerPort)
 {
     /// <summary>
     /// Parses "LISTEN=TARGET", where one side has the group's name as its host: "0.0.0.0:443=shop:8443" is inbound,

@@ -4,7 +4,7 @@ namespace Ccr.Artemis;
 public sealed partial class GroupFolder
 {
     /// <summary>The ID of the group's door process, or null.</summary>
-    public int? Door => ReadProcess(In("door"));
+    internal int? Door => ReadProcess(In("door"));
 
     /// <summary>Where the namespace agent of the group's own network listens.</summary>
     internal string NetworkSocket => In("network.sock");
@@ -32,7 +32,7 @@ public sealed partial class GroupFolder
     /// Lets the program start here without asking the witness. Call it only if the program runs nowhere else.
     /// </summary>
     /// <exception cref="IOException">The group is being served.</exception>
-    public void ForgetPairing()
+    internal void ForgetPairing()
     {
         using (TakeLock())
         {

@@ -20,7 +20,7 @@ public sealed partial class GroupFolder
     /// <summary>
     /// The ID of any process of the group on this machine, including those of adopted parts, or null.
     /// </summary>
-    public int? AnyMember => Member ?? PartFolders.Select(one => one.Member).FirstOrDefault(pid => pid is not null);
+    internal int? AnyMember => Member ?? PartFolders.Select(one => one.Member).FirstOrDefault(pid => pid is not null);
 
     /// <summary>Whose part directory this is; null: it is the group's own directory.</summary>
     internal PartName? Part { get; }

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using System.Text;
 using Ccr.Protocol;
@@ -41,27 +40,23 @@ public sealed partial class GroupFolder
     public string Root { get; }
 
     /// <summary>True if the group exists.</summary>
-    public bool Exists => Directory.Exists(Root);
+    internal bool Exists => Directory.Exists(Root);
 
     /// <summary>The group as arguments of 'ccrctl artemis', quoted for a shell: "count --dir '/my data'".</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public string InShell =>
+    internal string InShell =>
         _directory == ArtemisFolder.Default ? Name : $"{Name} --dir {ShellWord.Quoted(_directory)}";
 
     /// <summary>Why this user cannot read the group. Null if it is readable, or does not exist.</summary>
-    public string? Forbidden => ForbiddenAt(Root) ?? ForbiddenAt(In("journal"));
+    internal string? Forbidden => ForbiddenAt(Root) ?? ForbiddenAt(In("journal"));
 
     /// <summary>The path of the socket that jackets connect to.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public string Socket => In("artemis.sock");
+    internal string Socket => In("artemis.sock");
 
     /// <summary>The data directory of the group's private manager.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public string Manager => In("manager");
+    internal string Manager => In("manager");
 
     /// <summary>The path of the file that says how the program was launched.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public string LaunchRecord => In("launch");
+    internal string LaunchRecord => In("launch");
 
     internal string ManagerSocket => Path.Combine(Manager, "manager.sock");
 
@@ -89,7 +84,7 @@ public sealed partial class GroupFolder
 
     /// <summary>Lists the groups in a directory.</summary>
     /// <exception cref="IOException">This user may not read the directory.</exception>
-    public static IReadOnlyList<GroupFolder> All(string directory)
+    internal static IReadOnlyList<GroupFolder> All(string directory)
     {
         string groups = Path.Combine(Path.GetFullPath(directory), "groups");
         if (ForbiddenAt(groups) is { } why)
@@ -105,13 +100,13 @@ public sealed partial class GroupFolder
     }
 
     /// <summary>The ID of the process that serves the group, or null.</summary>
-    public int? Server => ReadProcess(ServerFile);
+    internal int? Server => ReadProcess(ServerFile);
 
     /// <summary>
     /// The program's process ID, or null if it is not running. If the launched process has exited and left others, this
     /// is process 1 of their namespace.
     /// </summary>
-    public int? Member => First ?? Init;
+    internal int? Member => First ?? Init;
 
     /// <summary>The process that was launched, while it lives.</summary>
     internal int? First => ReadProcess(MemberFile);
@@ -120,20 +115,18 @@ public sealed partial class GroupFolder
     internal int? Init => ReadProcess(In("init"));
 
     /// <summary>The manager's socket that the group's server was last started with, or null.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public string? LastManagerSocket =>
+    internal string? LastManagerSocket =>
         File.Exists(In("manager-socket")) ? File.ReadAllText(In("manager-socket")).Trim() : null;
 
     /// <summary>The name of the group's Server when it was last started, or null.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public string? LastServerName =>
+    internal string? LastServerName =>
         File.Exists(In("server-name")) ? File.ReadAllText(In("server-name")).Trim() : null;
 
     /// <summary>
     /// Deletes all checkpoints. The private manager keeps its log, because other nodes may wait for its decisions.
     /// </summary>
     /// <exception cref="IOException">The group is being served, or a checkpoint is in doubt.</exception>
-    public void ForgetCheckpoints()
+    internal void ForgetCheckpoints()
     {
         using (TakeLock())
         {
@@ -156,7 +149,7 @@ public sealed partial class GroupFolder
     }
 
     /// <summary>Deletes the group's directory. The group must not be served any more.</summary>
-    public void Remove()
+    internal void Remove()
     {
         if (OperatingSystem.IsWindows())
         {

@@ -47,7 +47,8 @@ public sealed record GroupSettings
     public string? Backup { get; init; }
 
     /// <summary>The group's doors. With any, it has a private network, and they are its only way out.</summary>
-    public IReadOnlyList<Door> Doors { get => field ?? []; init; }
+    [JsonInclude]
+    internal IReadOnlyList<Door> Doors { get => field ?? []; init; }
 
     /// <summary>An IP address for the doors that moves with the program in a failover, or null.</summary>
     public string? Address { get; init; }

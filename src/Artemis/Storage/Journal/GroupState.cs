@@ -3,7 +3,7 @@ using Ccr.Protocol.Names;
 namespace Ccr.Artemis;
 
 /// <summary>The state of a checkpoint.</summary>
-public enum CheckpointStatus
+internal enum CheckpointStatus
 {
     /// <summary>Stored but not prepared, which is equivalent to rolled back.</summary>
     Taken,

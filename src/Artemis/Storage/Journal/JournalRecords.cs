@@ -64,5 +64,5 @@ internal sealed record DirectCommitsAgreed(int HalfBytes, long First, long Secon
 /// <param name="StoredOctets">The size of its segment on disk, in bytes.</param>
 /// <param name="Threads">The number of the program's threads.</param>
 /// <param name="IsFull">True if it builds on no other checkpoint.</param>
-public sealed record CheckpointFigures(
+internal sealed record CheckpointFigures(
     long TakenAtMs, long PauseNs, long DirtyPages, long StoredOctets, int Threads, bool IsFull);

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Ccr.Artemis;
 
 /// <summary>A checkpoint does not fit into the disk space that its group may use.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class StoreFullException(string message) : IOException(message)
+internal sealed class StoreFullException(string message) : IOException(message)
 {
     private const int NoSpace = 28; // ENOSPC
     private const int NoQuota = 122; // EDQUOT

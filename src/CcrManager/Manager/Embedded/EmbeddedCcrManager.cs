@@ -29,7 +29,7 @@ public sealed class EmbeddedCcrManager : IHostedService, IAsyncDisposable
     }
 
     /// <summary>Who this process' manager is: node, log, epoch. Null until it is started.</summary>
-    public ManagerIdentity? Identity => Own?.Runtime.Self;
+    internal ManagerIdentity? Identity => Own?.Runtime.Self;
 
     /// <summary>Where peers reach it, "HOST:PORT". Empty until it is started.</summary>
     public string Address => Own?.Runtime.Address ?? "";
@@ -38,13 +38,13 @@ public sealed class EmbeddedCcrManager : IHostedService, IAsyncDisposable
     public string SocketPath => Own?.Runtime.Socket ?? "";
 
     /// <summary>The directory of its node. Null until it is started.</summary>
-    public NodeLayout? Layout => Own?.Slot.Layout;
+    internal NodeLayout? Layout => Own?.Slot.Layout;
 
     /// <summary>Why it could not go on, or null.</summary>
-    public string? Failure => Own?.Runtime.Failure;
+    internal string? Failure => Own?.Runtime.Failure;
 
     /// <summary>The nodes of dead processes that this one runs at the moment.</summary>
-    public IReadOnlyList<ManagerIdentity> Adopted =>
+    internal IReadOnlyList<ManagerIdentity> Adopted =>
         [.. (Adoption?.Adopted ?? []).Select(one => one.Runtime.Self)];
 
     /// <summary>What tests may replace.</summary>

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol;
 using Ccr.Protocol.Names;
 using Microsoft.Extensions.Options;
@@ -48,8 +47,7 @@ public sealed class EmbeddedCcrManagerOptions
 }
 
 /// <summary>Checks the options before anything is opened; each failure is a sentence that says what to do.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class EmbeddedCcrManagerOptionsValidator : IValidateOptions<EmbeddedCcrManagerOptions>
+internal sealed class EmbeddedCcrManagerOptionsValidator : IValidateOptions<EmbeddedCcrManagerOptions>
 {
     /// <summary>The most slots of one root.</summary>
     public const int SlotsMax = 999;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.AtomicActionLog;
 using Ccr.CcrManager.Links;
 using Ccr.Client;
@@ -11,8 +10,7 @@ using Microsoft.Extensions.Options;
 namespace Ccr.CcrManager;
 
 /// <summary>Checks the options before anything is opened; each failure is a sentence that says what to do.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CcrManagerOptionsValidator : IValidateOptions<CcrManagerOptions>
+internal sealed class CcrManagerOptionsValidator : IValidateOptions<CcrManagerOptions>
 {
     /// <summary>The most lanes that an association's number can tell apart (asn1/CCR-Link.asn1).</summary>
     public const int LanesMax = 256;

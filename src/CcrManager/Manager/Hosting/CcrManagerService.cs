@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Names;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -9,8 +8,7 @@ namespace Ccr.CcrManager;
 /// <summary>
 /// The CCR Manager as a service of a generic host: alone in its executable, or inside an application.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CcrManagerService : IHostedService, IAsyncDisposable
+internal sealed class CcrManagerService : IHostedService, IAsyncDisposable
 {
     private readonly CcrManagerOptions _options;
     private readonly IHostApplicationLifetime _lifetime;

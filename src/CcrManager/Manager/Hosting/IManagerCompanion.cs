@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Client;
 using Ccr.Protocol.Names;
 using Microsoft.Extensions.Logging;
@@ -16,7 +15,6 @@ namespace Ccr.CcrManager;
 /// When its session is lost it stops what it does and waits for the manager or for its own end. One that is an
 /// <see cref="IDatabaseDesk"/> too is asked, from its start on, what concerns the node's databases.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IManagerCompanion : IAsyncDisposable
 {
     /// <summary>
@@ -41,7 +39,6 @@ public interface IManagerCompanion : IAsyncDisposable
 /// <param name="IsAdopted">True when it runs another process' log, to finish what that one left (SEM-17).</param>
 /// <param name="Logger">The manager's log for people.</param>
 /// <param name="Time">The clock.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ManagerSurroundings(
     ManagerIdentity Identity, NodeLayout Layout, string Address, bool IsAdopted, ILogger Logger, TimeProvider Time)
 {
@@ -52,7 +49,6 @@ public sealed record ManagerSurroundings(
 }
 
 /// <summary>Makes the companions of managers: register with AddManagerCompanion.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IManagerCompanionFactory
 {
     /// <summary>A companion for one start of one manager.</summary>

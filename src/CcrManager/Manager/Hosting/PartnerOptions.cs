@@ -1,9 +1,6 @@
-using System.ComponentModel;
-
 namespace Ccr.CcrManager;
 
 /// <summary>A program that speaks only standard CCR, over the OSI stack.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PartnerOptions
 {
     /// <summary>Its AP title: an object identifier, or a directory name such as "O=Bank,CN=ledger".</summary>

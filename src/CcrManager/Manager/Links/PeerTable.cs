@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
 namespace Ccr.CcrManager.Links;
 
 /// <summary>What an announcement says beyond what was known.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum PeerNews
+internal enum PeerNews
 {
     /// <summary>Nothing.</summary>
     Known,
@@ -24,8 +22,7 @@ public enum PeerNews
 /// <summary>How an announcement was judged.</summary>
 /// <param name="News">What it says beyond what was known; Known where it is refused.</param>
 /// <param name="Refusal">Why it is refused, or null.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PeerVerdict(PeerNews News, Refusal? Refusal);
+internal sealed record PeerVerdict(PeerNews News, Refusal? Refusal);
 
 /// <summary>
 /// The highest (log, epoch) seen of every node, and where it is (SEM-6, SEM-7). Another log, a lower epoch, or a
@@ -35,8 +32,7 @@ public sealed record PeerVerdict(PeerNews News, Refusal? Refusal);
 /// A log that reset-node has set aside is kept as an announcement without an address: of the log that is current it
 /// means "may be replaced", of another one "never again". A retired node has only such entries.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PeerTable
+internal sealed class PeerTable
 {
     private readonly NodeName _self;
     private readonly SortedDictionary<NodeName, Announcement> _known = [];

@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.CcrManager;
 
 /// <summary>Answers what Clients and operators ask about the databases of a node.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IDatabaseDesk
+internal interface IDatabaseDesk
 {
     /// <summary>
     /// Takes register-database, ask-orphans, resolve-orphan or scan-databases. It must not wait: it calls

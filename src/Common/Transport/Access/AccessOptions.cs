@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Ccr.Transport;
 
 /// <summary>
@@ -7,7 +5,6 @@ namespace Ccr.Transport;
 /// "Access", the same for all services of a node. A list is one text: users, and groups with '@' before them, by name
 /// or number, with commas between them: "ledger, @dba".
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AccessOptions
 {
     private const string Names = "Group, Look, Begin, Serve, Resolve";
@@ -34,7 +31,7 @@ public sealed class AccessOptions
 
     /// <summary>Sets one of these by its name, in capitals or not.</summary>
     /// <exception cref="ArgumentException">There is none of that name; the message says which there are.</exception>
-    public void Set(string name, string value)
+    internal void Set(string name, string value)
     {
         ArgumentNullException.ThrowIfNull(name);
         ArgumentNullException.ThrowIfNull(value);
@@ -61,7 +58,7 @@ public sealed class AccessOptions
     }
 
     /// <summary>What is wrong with these options, in a sentence that says what to do; null when nothing is.</summary>
-    public string? Complaint()
+    internal string? Complaint()
     {
         if (Platform.IsPortable && $"{Group}{Look}{Begin}{Serve}{Resolve}".Length > 0)
         {

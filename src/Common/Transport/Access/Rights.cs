@@ -1,11 +1,8 @@
-using System.ComponentModel;
-
 namespace Ccr.Transport;
 
 /// <summary>What somebody may do at the sockets of a node (SEM-23).</summary>
 [Flags]
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum Rights
+internal enum Rights
 {
     /// <summary>Nothing.</summary>
     None = 0,

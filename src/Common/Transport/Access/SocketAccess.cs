@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Transport;
@@ -6,8 +5,7 @@ namespace Ccr.Transport;
 /// <summary>
 /// The rights of those who connect to a node's sockets, by the user and the groups that the kernel tells.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SocketAccess
+internal sealed class SocketAccess
 {
     private readonly AccessRules _rules;
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
@@ -12,8 +11,7 @@ namespace Ccr.Transport;
 /// and perhaps ca.crt (SEM-23). With ca.crt it trusts what those authorities have issued, and without it only itself.
 /// A certificate speaks for the applications that are its DNS names or its common name. Changed files are read again.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ApplicationCertificate
+internal sealed class ApplicationCertificate
 {
     private readonly Lock _lock = new();
     private Loaded _loaded;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Ccr.Protocol.Names;
@@ -6,8 +5,7 @@ using Ccr.Protocol.Names;
 namespace Ccr.Transport;
 
 /// <summary>Says which certificates end soon, before anybody is turned away for it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class CertificateEnds
+internal static class CertificateEnds
 {
     /// <summary>A sentence for each that ends within <see cref="TransportLimits.CertificateEndsSoon"/>.</summary>
     /// <exception cref="IOException">One cannot be read; the message is a sentence.</exception>

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Security.Cryptography.X509Certificates;
 using Ccr.Protocol.Names;
 
@@ -9,8 +8,7 @@ namespace Ccr.Transport;
 /// the node goes on showing the one before it until it is told otherwise, or that one has ended. So trust is never
 /// gone.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CertificateRenewal(TlsFolder folder)
+internal sealed class CertificateRenewal(TlsFolder folder)
 {
     private const string RenewsPrefix = "renews ";
     private const int FingerprintDigits = 32;

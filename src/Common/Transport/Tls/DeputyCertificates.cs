@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Ccr.Protocol.Names;
@@ -9,8 +8,7 @@ namespace Ccr.Transport;
 /// Lets a node of a cluster prove the name of a lost one (SEM-23, ADR 0027). While it is alive, each node issues a
 /// certificate with its own name for the public key of each node that it trusts. No private key leaves its machine.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class DeputyCertificates
+internal static class DeputyCertificates
 {
     private const string Unit = "OU=deputy";
 

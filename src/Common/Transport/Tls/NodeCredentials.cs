@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Ccr.Protocol.Names;
@@ -10,8 +9,7 @@ namespace Ccr.Transport;
 /// node is the subject of a certificate that was trusted by hand (SEM-23): no authority, host name or revocation list
 /// is asked. The replicas of an application show an <see cref="ApplicationCertificate"/> instead.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NodeCredentials
+internal sealed class NodeCredentials
 {
     private readonly string _name = "";
     private readonly ApplicationCertificate? _application;

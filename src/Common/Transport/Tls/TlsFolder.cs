@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Ccr.Protocol;
@@ -11,8 +10,7 @@ namespace Ccr.Transport;
 /// "application" is shown by applications on the node, and is issued by "node"; "trusted" holds the certificates of the
 /// other nodes, a file each; "next" what <see cref="CertificateRenewal"/> has made.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class TlsFolder(string path)
+internal sealed class TlsFolder(string path)
 {
     /// <summary>The folder.</summary>
     public string Root { get; } = Path.GetFullPath(path);

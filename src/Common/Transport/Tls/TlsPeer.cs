@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Names;
 
 namespace Ccr.Transport;
@@ -6,8 +5,7 @@ namespace Ccr.Transport;
 /// <summary>Who has proved to be at the other end of a TLS connection.</summary>
 /// <param name="Node">The node whose certificate was shown.</param>
 /// <param name="IsApplication">An application on that node, which may not speak for the node itself.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TlsPeer(NodeName Node, bool IsApplication)
+internal sealed record TlsPeer(NodeName Node, bool IsApplication)
 {
     /// <summary>The names in an <see cref="ApplicationCertificate"/>, with spaces between them; or null.</summary>
     internal string? Applications { get; init; }

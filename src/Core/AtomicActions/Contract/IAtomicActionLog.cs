@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -8,8 +7,7 @@ namespace Ccr.AtomicActions.Contract;
 /// The atomic-action log of one node. One thread owns it: it appends what the lanes handed over and forces it.
 /// Any failure is final: what is durable is then unknown, and the manager stops (unknown is not no).
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IAtomicActionLog : IDisposable
+internal interface IAtomicActionLog : IDisposable
 {
     /// <summary>Who this manager is: the log's identity and this start's epoch, already forced.</summary>
     ManagerIdentity Self { get; }
@@ -46,8 +44,7 @@ public interface IAtomicActionLog : IDisposable
 }
 
 /// <summary>An append or a force failed, or the log could not be opened; the message says what to do.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LogFailedException : Exception
+internal sealed class LogFailedException : Exception
 {
     /// <inheritdoc/>
     public LogFailedException()

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 
@@ -8,8 +7,7 @@ namespace Ccr.AtomicActions.Contract;
 /// A state of ours that cannot be. It stops the process; its action alone is set aside at the restart (SEM-16).
 /// What a peer does wrong is never this: that is a protocol error, a value.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class InvariantException : Exception
+internal sealed class InvariantException : Exception
 {
     /// <inheritdoc/>
     public InvariantException()
@@ -30,8 +28,7 @@ public sealed class InvariantException : Exception
 }
 
 /// <summary>Assertions that stay on in production.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class Invariant
+internal static class Invariant
 {
     /// <summary>Throws <see cref="InvariantException"/> unless the condition holds.</summary>
     public static void Holds(

@@ -1,13 +1,10 @@
-using System.ComponentModel;
-
 namespace Ccr.AtomicActions.Contract;
 
 /// <summary>
 /// The one release rule: a departure leaves when the lane's log is forced up to its <see cref="Departure.After"/>,
 /// and departures of one channel leave in the order in which they were made (SEM-14).
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class OutputGate
+internal sealed class OutputGate
 {
     /// <summary>Empty queues are reused up to this number and this capacity, so a burst leaves little behind.</summary>
     private const int SparesMax = 256;

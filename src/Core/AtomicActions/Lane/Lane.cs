@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.AtomicActions.Contract;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -11,8 +10,7 @@ namespace Ccr.AtomicActions;
 /// <see cref="NowMs"/> set before; the host carries the outputs out in order by the rule of <see cref="OutputGate"/>.
 /// Deterministic: the same inputs give the same outputs, in every process.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class Lane
+internal sealed class Lane
 {
     private readonly SessionMessages _sessions;
     private readonly LaneStatus _status;

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Ccr.AtomicActions;
 
 /// <summary>What a lane has done since its start.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LaneCounters
+internal sealed class LaneCounters
 {
     /// <summary>Actions opened here as their root.</summary>
     public long Opened { get; internal set; }

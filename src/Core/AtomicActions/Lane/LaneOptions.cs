@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Ccr.AtomicActions;
 
 /// <summary>What an operator may set of a lane's behaviour. Times in milliseconds.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LaneOptions
+internal sealed record LaneOptions
 {
     /// <summary>An action whose Client gave no limit is rolled back when it is not closed by then.</summary>
     public int ActionTimeoutMs { get; init; } = 60_000;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -12,8 +11,7 @@ namespace Ccr.AtomicActions;
 /// log-ready lives until log-commit of its key, both until log-damage, all until forget. A heuristic decision is kept
 /// beside log-ready and log-commit. Log-damage takes the place of all of them and stays until forget (SEM-4).
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LiveRecords
+internal sealed class LiveRecords
 {
     private readonly Dictionary<Key, Entry> _entries = [];
     private readonly Dictionary<string, Held> _onePhaseServers = new(StringComparer.Ordinal);

@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Ccr.Protocol.Apdus;
 
 namespace Ccr.AtomicActions;
 
 /// <summary>The names of the APDUs as people know them, for sequence charts and messages.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ApduNames
+internal static class ApduNames
 {
     /// <summary>"C-BEGIN-RI" for a <see cref="BeginRi"/>, and so on.</summary>
     public static string Of(Apdu apdu) => apdu switch

@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 
 namespace Ccr.Protocol.Apdus;
 
 /// <summary>One APDU of X.852, CCR-APDUS (asn1/CCR.asn1).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record Apdu : IBerMessage
+internal abstract record Apdu : IBerMessage
 {
     internal const int UserDataTag = 0x80 | 30;
 

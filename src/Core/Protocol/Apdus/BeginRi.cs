@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 
@@ -11,8 +10,7 @@ namespace Ccr.Protocol.Apdus;
 /// <param name="Owner">The owner of the atomic action.</param>
 /// <param name="ActionSuffix">The suffix of the atomic action.</param>
 /// <param name="BranchSuffix">The suffix of the branch.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BeginRi(PartyName Owner, Suffix ActionSuffix, Suffix BranchSuffix) : Apdu
+internal sealed record BeginRi(PartyName Owner, Suffix ActionSuffix, Suffix BranchSuffix) : Apdu
 {
     /// <inheritdoc/>
     public override int TagNumber => 1;

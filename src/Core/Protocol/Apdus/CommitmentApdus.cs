@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Ccr.Protocol.Apdus;
 
 /// <summary>C-BEGIN-RC: the subordinate has begun the branch.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BeginRc : Apdu
+internal sealed record BeginRc : Apdu
 {
     /// <inheritdoc/>
     public override int TagNumber => 2;
@@ -14,8 +11,7 @@ public sealed record BeginRc : Apdu
 }
 
 /// <summary>C-PREPARE-RI: the superior asks for readiness.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PrepareRi : Apdu
+internal sealed record PrepareRi : Apdu
 {
     /// <inheritdoc/>
     public override int TagNumber => 3;
@@ -25,8 +21,7 @@ public sealed record PrepareRi : Apdu
 }
 
 /// <summary>C-READY-RI: the subordinate can commit and can roll back, and has written so.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ReadyRi : Apdu
+internal sealed record ReadyRi : Apdu
 {
     /// <inheritdoc/>
     public override int TagNumber => 4;
@@ -36,8 +31,7 @@ public sealed record ReadyRi : Apdu
 }
 
 /// <summary>C-COMMIT-RI: the superior orders commitment.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record CommitRi : Apdu
+internal sealed record CommitRi : Apdu
 {
     /// <inheritdoc/>
     public override int TagNumber => 5;
@@ -47,8 +41,7 @@ public sealed record CommitRi : Apdu
 }
 
 /// <summary>C-COMMIT-RC: the subordinate has committed.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record CommitRc : Apdu
+internal sealed record CommitRc : Apdu
 {
     /// <inheritdoc/>
     public override int TagNumber => 6;
@@ -58,8 +51,7 @@ public sealed record CommitRc : Apdu
 }
 
 /// <summary>C-ROLLBACK-RI: either side rolls the branch back.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RollbackRi : Apdu
+internal sealed record RollbackRi : Apdu
 {
     /// <inheritdoc/>
     public override int TagNumber => 7;
@@ -69,8 +61,7 @@ public sealed record RollbackRi : Apdu
 }
 
 /// <summary>C-ROLLBACK-RC: the other side has rolled back.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RollbackRc : Apdu
+internal sealed record RollbackRc : Apdu
 {
     /// <inheritdoc/>
     public override int TagNumber => 8;
@@ -80,8 +71,7 @@ public sealed record RollbackRc : Apdu
 }
 
 /// <summary>C-CANCEL-RI. Not offered by this profile; receiving it is a protocol error (ccr-standard.md 13).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record CancelRi : Apdu
+internal sealed record CancelRi : Apdu
 {
     /// <inheritdoc/>
     public override int TagNumber => 15;

@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 
 namespace Ccr.Protocol.Apdus;
 
 /// <summary>How an EXTERNAL holds its data value (X.690 8.18.1).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ExternalEncoding
+internal enum ExternalEncoding
 {
     /// <summary>One whole BER element.</summary>
     SingleAsn1Type = 0,
@@ -21,8 +19,7 @@ public enum ExternalEncoding
 /// EXTERNAL: a data value of another syntax, named by an object identifier or by a presentation context. The value
 /// is kept as it came.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class External : IEquatable<External>
+internal sealed class External : IEquatable<External>
 {
     private readonly byte[]? _directReference;
     private readonly byte[]? _descriptor;

@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 
 namespace Ccr.Protocol.Apdus;
 
 /// <summary>Version-number: the protocol versions that the sender speaks.</summary>
 [Flags]
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum VersionNumber : uint
+internal enum VersionNumber : uint
 {
     /// <summary>No version.</summary>
     None = 0,
@@ -20,8 +18,7 @@ public enum VersionNumber : uint
 
 /// <summary>Ccr-requirements: the functional units that the sender wants.</summary>
 [Flags]
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum CcrRequirements : uint
+internal enum CcrRequirements : uint
 {
     /// <summary>No functional unit.</summary>
     None = 0,
@@ -46,8 +43,7 @@ public enum CcrRequirements : uint
 /// <param name="Version">Protocol versions.</param>
 /// <param name="Requirements">Functional units.</param>
 /// <param name="ReadyCollisionReservation">Matters for dynamic commitment alone.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record InitializeApdu(
+internal abstract record InitializeApdu(
     VersionNumber Version, CcrRequirements Requirements, bool ReadyCollisionReservation) : Apdu
 {
     private const VersionNumber DefaultVersion = VersionNumber.Version2;
@@ -93,8 +89,7 @@ public abstract record InitializeApdu(
 }
 
 /// <summary>C-INITIALIZE-RI: the initiator of an association offers.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record InitializeRi(
+internal sealed record InitializeRi(
     VersionNumber Version = VersionNumber.Version2,
     CcrRequirements Requirements = CcrRequirements.StaticCommitment,
     bool ReadyCollisionReservation = true)
@@ -115,8 +110,7 @@ public sealed record InitializeRi(
 }
 
 /// <summary>C-INITIALIZE-RC: the acceptor answers.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record InitializeRc(
+internal sealed record InitializeRc(
     VersionNumber Version = VersionNumber.Version2,
     CcrRequirements Requirements = CcrRequirements.StaticCommitment,
     bool ReadyCollisionReservation = true)

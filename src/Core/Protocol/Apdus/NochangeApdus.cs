@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 
 namespace Ccr.Protocol.Apdus;
 
 /// <summary>Nochange-confirmation. It is extensible: a value that has no name here is kept as it came.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum NochangeConfirmation
+internal enum NochangeConfirmation
 {
     /// <summary>The sender forgets the branch; no answer is due.</summary>
     NotRequired = 0,
@@ -15,8 +13,7 @@ public enum NochangeConfirmation
 }
 
 /// <summary>Nochange-outcome. It is extensible: a value that has no name here is kept as it came.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum NochangeOutcome
+internal enum NochangeOutcome
 {
     /// <summary>Not decided, or not known.</summary>
     NotDetermined = 0,
@@ -33,8 +30,7 @@ public enum NochangeOutcome
 
 /// <summary>C-NOCHANGE-RI: the sender's side of the branch changed nothing.</summary>
 /// <param name="Confirmation">Whether the sender wants to hear the outcome.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record NochangeRi(NochangeConfirmation Confirmation = NochangeConfirmation.ResultRequested) : Apdu
+internal sealed record NochangeRi(NochangeConfirmation Confirmation = NochangeConfirmation.ResultRequested) : Apdu
 {
     /// <inheritdoc/>
     public override int TagNumber => 13;
@@ -62,8 +58,7 @@ public sealed record NochangeRi(NochangeConfirmation Confirmation = NochangeConf
 
 /// <summary>C-NOCHANGE-RC: the outcome, for one that changed nothing.</summary>
 /// <param name="Outcome">The outcome.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record NochangeRc(NochangeOutcome Outcome = NochangeOutcome.NotDetermined) : Apdu
+internal sealed record NochangeRc(NochangeOutcome Outcome = NochangeOutcome.NotDetermined) : Apdu
 {
     /// <inheritdoc/>
     public override int TagNumber => 14;

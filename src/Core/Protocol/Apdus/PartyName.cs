@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 
 namespace Ccr.Protocol.Apdus;
 
 /// <summary>Which end of the association a name stands for.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum Side
+internal enum Side
 {
     /// <summary>Who sends the APDU that holds the name.</summary>
     Sender = 0,
@@ -18,8 +16,7 @@ public enum Side
 /// <summary>Party-name: a title, or one of the two ends of the association (ccr-standard.md 2.3).</summary>
 /// <param name="Title">The title; null when the name is a side.</param>
 /// <param name="Side">The side, when there is no title.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct PartyName(AeTitle? Title, Side Side)
+internal readonly record struct PartyName(AeTitle? Title, Side Side)
 {
     private const int NameTag = 0x80;
     private const int SideTag = 0x81;

@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 
 namespace Ccr.Protocol.Apdus;
 
 /// <summary>Recovery-state. It is extensible: a value that has no name here is kept as it came.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum RecoveryState
+internal enum RecoveryState
 {
     /// <summary>Commit: an order, or the answer that there was one.</summary>
     Commit = 0,
@@ -31,8 +29,7 @@ public enum RecoveryState
 /// <param name="BranchSuffix">The suffix of the branch.</param>
 /// <param name="State">What the sender knows.</param>
 /// <param name="Reversed">The roles are the reverse of who began the branch. We never send it.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record RecoverApdu(
+internal abstract record RecoverApdu(
     PartyName Owner,
     Suffix ActionSuffix,
     PartyName Initiator,
@@ -85,8 +82,7 @@ public abstract record RecoverApdu(
 
 /// <summary>C-RECOVER-RI: opens a recovery exchange about a branch.</summary>
 /// <inheritdoc cref="RecoverApdu"/>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RecoverRi(
+internal sealed record RecoverRi(
     PartyName Owner,
     Suffix ActionSuffix,
     PartyName Initiator,
@@ -113,8 +109,7 @@ public sealed record RecoverRi(
 
 /// <summary>C-RECOVER-RC: answers a C-RECOVER-RI.</summary>
 /// <inheritdoc cref="RecoverApdu"/>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RecoverRc(
+internal sealed record RecoverRc(
     PartyName Owner,
     Suffix ActionSuffix,
     PartyName Initiator,

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 
@@ -8,8 +7,7 @@ namespace Ccr.Protocol.Apdus;
 /// ATOMIC-ACTION-IDENTIFIER and BRANCH-IDENTIFIER, which are one shape: a party's name and a suffix
 /// (asn1/CCR.asn1).
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class TitledSuffixCodec
+internal static class TitledSuffixCodec
 {
     private const int OctetsTag = 0x82;
     private const int IntegerTag = 0x83;

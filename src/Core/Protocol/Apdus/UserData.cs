@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Protocol.Apdus;
 
 /// <summary>User-data: the EXTERNALs that an APDU carries for its users. Absent is not the same as empty.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class UserData : IEquatable<UserData>
+internal sealed class UserData : IEquatable<UserData>
 {
     /// <summary>No user data: the component is absent.</summary>
     public static readonly UserData None = new([], false);

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Names;
 
 namespace Ccr.Protocol.Ber;
@@ -7,8 +6,7 @@ namespace Ccr.Protocol.Ber;
 /// The titles that one reader of frames met lately, so that meeting them again allocates nothing. Bounded: a new
 /// title takes the place of another. Not for use by two threads at a time; give each connection its own.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class AeTitleCache
+internal sealed class AeTitleCache
 {
     private const int Slots = 64;
     private readonly AeTitle?[] _titles = new AeTitle?[Slots];

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Ccr.Protocol.Ber;
 
 /// <summary>Finds the frames in a stream of octets: each is one element whose length is definite.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class BerFrame
+internal static class BerFrame
 {
     /// <summary>
     /// The length of the frame that begins here, header included, as soon as its header is there.

@@ -1,7 +1,7 @@
 namespace Ccr.Protocol.Ber;
 
 /// <summary>Strings, whole or in segments (X.690 8.6, 8.7, 8.23).</summary>
-public ref partial struct BerReader
+internal ref partial struct BerReader
 {
     /// <summary>
     /// The octets of an OCTET STRING or of a character string. One in segments is joined into an array of its own;

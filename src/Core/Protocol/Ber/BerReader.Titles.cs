@@ -5,7 +5,7 @@ using Ccr.Protocol.Names;
 namespace Ccr.Protocol.Ber;
 
 /// <summary>AE titles (asn1/ACSE-AE-Title-Subset.asn1), made canonical while they are read.</summary>
-public ref partial struct BerReader
+internal ref partial struct BerReader
 {
     private static readonly SearchValues<byte> NumericOctets = SearchValues.Create(" 0123456789"u8);
 

@@ -6,7 +6,7 @@ using System.Text.Unicode;
 namespace Ccr.Protocol.Ber;
 
 /// <summary>The primitive types.</summary>
-public ref partial struct BerReader
+internal ref partial struct BerReader
 {
     /// <summary>INTEGER of at most 8 octets (X.690 8.3); longer ones are <see cref="BerError.BadValue"/>.</summary>
     public long ReadInteger(int tag)

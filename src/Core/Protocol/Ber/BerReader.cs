@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Runtime.CompilerServices;
 
 namespace Ccr.Protocol.Ber;
@@ -10,8 +9,7 @@ namespace Ccr.Protocol.Ber;
 /// already passed that element. Nothing recurses on the input; time is linear in it, times
 /// <see cref="Limits.BerDepthMax"/> at worst.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public ref partial struct BerReader
+internal ref partial struct BerReader
 {
     private readonly ReadOnlySpan<byte> _octets;
     private readonly ref BerStatus _status;

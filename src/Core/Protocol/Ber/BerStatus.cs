@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Ccr.Protocol.Ber;
 
 /// <summary>What is wrong with octets that should have been BER.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum BerError
+internal enum BerError
 {
     /// <summary>Nothing is wrong.</summary>
     None,
@@ -47,8 +44,7 @@ public enum BerError
 /// How a decoding went. It lives on the caller's stack and all readers of one decoding share it; the first error
 /// stays.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public struct BerStatus : IEquatable<BerStatus>
+internal struct BerStatus : IEquatable<BerStatus>
 {
     /// <summary>What went wrong, or <see cref="BerError.None"/>.</summary>
     public BerError Error { get; set; }

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Ccr.Protocol.Ber;
 
 /// <summary>
@@ -9,8 +7,7 @@ namespace Ccr.Protocol.Ber;
 /// <param name="Class">0 universal, 1 application, 2 context, 3 private.</param>
 /// <param name="Number">The tag's number.</param>
 /// <param name="Constructed">True when the element holds other elements.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct BerTag(int Class, int Number, bool Constructed)
+internal readonly record struct BerTag(int Class, int Number, bool Constructed)
 {
     /// <summary>BOOLEAN.</summary>
     public const int Boolean = 1;

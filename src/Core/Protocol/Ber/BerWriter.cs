@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 using System.Numerics;
 using System.Runtime.CompilerServices;
 using System.Text;
@@ -11,8 +10,7 @@ namespace Ccr.Protocol.Ber;
 /// Writes BER in the one form we send: definite lengths, the shortest (ccr-standard.md 2.3). Forward, into a
 /// buffer that grows and is used again: once it has grown, writing allocates nothing.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class BerWriter(int capacity = 256)
+internal sealed class BerWriter(int capacity = 256)
 {
     private byte[] _buffer = new byte[int.Max(capacity, 16)];
     private int _length;

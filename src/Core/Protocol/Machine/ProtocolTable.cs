@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Ccr.Protocol.Machine;
 
 /// <summary>What a protocol machine makes of one event in one state.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum Verdict
+internal enum Verdict
 {
     /// <summary>The event is acted upon, and the state changes to <see cref="Cell{TState,TAction}.Next"/>.</summary>
     Do,
@@ -24,8 +21,7 @@ public enum Verdict
 /// <param name="Action">What is to be done; default for none.</param>
 /// <param name="Next">The state after it.</param>
 /// <param name="Clause">Where the row comes from.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct Cell<TState, TAction>(Verdict Verdict, TAction Action, TState Next, string Clause)
+internal readonly record struct Cell<TState, TAction>(Verdict Verdict, TAction Action, TState Next, string Clause)
     where TState : struct, Enum
     where TAction : struct, Enum;
 

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Ccr.Protocol.Machine;
 
 /// <summary>States of a branch at its subordinate (ccr-standard.md 9; UW is ours, docs/adr/0005).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SubordinateState
+internal enum SubordinateState
 {
     /// <summary>Fresh: nothing got yet.</summary>
     I0,
@@ -50,8 +47,7 @@ public enum SubordinateState
 }
 
 /// <summary>What can happen to a branch at its subordinate: own requests, arriving APDUs, losses.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SubordinateEvent
+internal enum SubordinateEvent
 {
     /// <summary>BEGINrsp: the Servers have begun, or were refused.</summary>
     BeginRsp,
@@ -137,8 +133,7 @@ public enum SubordinateEvent
 
 /// <summary>What the table tells the subordinate to do. APDUs are sent; "Ind", "Cnf" go to the coordinator.</summary>
 [Flags]
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SubordinateAction
+internal enum SubordinateAction
 {
     /// <summary>Nothing.</summary>
     None = 0,
@@ -209,8 +204,7 @@ public enum SubordinateAction
 /// a branch that still looks alive is preceded by Loss. A heuristic decision changes no state: recovery goes on as
 /// if none had been taken (ccr-standard.md 6); the coordinator compares when the order comes.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SubordinateMachine(SubordinateState state = SubordinateState.I0)
+internal sealed class SubordinateMachine(SubordinateState state = SubordinateState.I0)
 {
     private const string Rows = """
         event                        | I0            | UA                               | UP                               | UR               | UC            | UB                 | UI             | clause

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Ccr.Protocol.Machine;
 
 /// <summary>States of a branch at its superior (ccr-standard.md 9).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SuperiorState
+internal enum SuperiorState
 {
     /// <summary>Fresh: nothing sent yet.</summary>
     I0,
@@ -47,8 +44,7 @@ public enum SuperiorState
 }
 
 /// <summary>What can happen to a branch at its superior: own requests, arriving APDUs, losses.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SuperiorEvent
+internal enum SuperiorEvent
 {
     /// <summary>BEGINreq: the subordinate is to take part.</summary>
     BeginReq,
@@ -125,8 +121,7 @@ public enum SuperiorEvent
 
 /// <summary>What the table tells the superior to do. APDUs are sent; "Ind" and "Cnf" go to the coordinator.</summary>
 [Flags]
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SuperiorAction
+internal enum SuperiorAction
 {
     /// <summary>Nothing.</summary>
     None = 0,
@@ -191,8 +186,7 @@ public enum SuperiorAction
 /// event carries out what the cell says. An arriving RECOVER for a branch that still looks alive is preceded by
 /// Loss (ccr-standard.md 7), so that those cells are impossible.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SuperiorMachine(SuperiorState state = SuperiorState.I0)
+internal sealed class SuperiorMachine(SuperiorState state = SuperiorState.I0)
 {
     private const string Rows = """
         event                     | I0           | SA                       | SP                       | SR             | SC               | SB                                         | SI             | clause

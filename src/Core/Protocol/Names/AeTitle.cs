@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 
@@ -9,7 +8,6 @@ namespace Ccr.Protocol.Names;
 /// (DER) octets of the whole element, so that two titles are equal when their octets are
 /// (ccr-standard.md 2.3, "comparison"). A node's title is form 1 with one RDN, CN=name (SEM-7).
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AeTitle : IEquatable<AeTitle>
 {
     // SEQUENCE { SET { SEQUENCE { OID 2.5.4.3 (commonName), UTF8String name } } }
@@ -29,7 +27,7 @@ public sealed class AeTitle : IEquatable<AeTitle>
     }
 
     /// <summary>The canonical octets of the AE-title element (30 ... for form 1, 06 ... for form 2).</summary>
-    public ReadOnlySpan<byte> Encoded => _encoded;
+    internal ReadOnlySpan<byte> Encoded => _encoded;
 
     /// <summary>The node whose title this is, or <c>default</c> when it is no node's (a foreign title).</summary>
     public NodeName Node { get; }
@@ -63,7 +61,7 @@ public sealed class AeTitle : IEquatable<AeTitle>
     }
 
     /// <summary>A title of octets that a decoder has checked and made canonical.</summary>
-    public static AeTitle FromCanonical(ReadOnlySpan<byte> encoded) => new(encoded.ToArray());
+    internal static AeTitle FromCanonical(ReadOnlySpan<byte> encoded) => new(encoded.ToArray());
 
     /// <inheritdoc/>
     public bool Equals([NotNullWhen(true)] AeTitle? other) =>

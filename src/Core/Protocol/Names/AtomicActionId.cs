@@ -16,7 +16,7 @@ public sealed class AtomicActionId(AeTitle owner, Suffix suffix) : IEquatable<At
     /// <summary>
     /// The lane of this transaction on a node with <paramref name="lanes"/> lanes (asn1/CCR-Link.asn1).
     /// </summary>
-    public int LaneOf(int lanes) => lanes == 1 ? 0 : (int)(Suffix.StableHash() % (uint)lanes);
+    internal int LaneOf(int lanes) => lanes == 1 ? 0 : (int)(Suffix.StableHash() % (uint)lanes);
 
     /// <inheritdoc/>
     public bool Equals([NotNullWhen(true)] AtomicActionId? other) => other is not null

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Ccr.Protocol.Names;
 
 /// <summary>
@@ -7,8 +5,7 @@ namespace Ccr.Protocol.Names;
 /// turns: 65,536 of these, 65,536 of those. So it can be told for ever whether a manager needs to have heard of an
 /// action.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class LeasedNumbers
+internal static class LeasedNumbers
 {
     /// <summary>So many of one kind follow one another.</summary>
     public const int Together = 65_536;

@@ -1,12 +1,10 @@
-using System.ComponentModel;
-
 namespace Ccr.Protocol.Names;
 
 /// <summary>The random 128 bits that an atomic-transaction log got when it was made.</summary>
 public readonly record struct LogIdentity(UInt128 Value)
 {
     /// <summary>Octets on the wire and in the log.</summary>
-    public const int Octets = 16;
+    internal const int Octets = 16;
 
     // Code that uses a field of UInt128 cannot be precompiled (ReadyToRun), because its alignment may change.
     private readonly ulong _upper = (ulong)(Value >> 64), _lower = (ulong)Value;
@@ -19,11 +17,11 @@ public readonly record struct LogIdentity(UInt128 Value)
     }
 
     /// <summary>Reads 16 octets, big-endian.</summary>
-    public static LogIdentity Read(ReadOnlySpan<byte> octets) =>
+    internal static LogIdentity Read(ReadOnlySpan<byte> octets) =>
         new(System.Buffers.Binary.BinaryPrimitives.ReadUInt128BigEndian(octets));
 
     /// <summary>Writes 16 octets, big-endian.</summary>
-    public void Write(Span<byte> octets) =>
+    internal void Write(Span<byte> octets) =>
         System.Buffers.Binary.BinaryPrimitives.WriteUInt128BigEndian(octets, Value);
 
     /// <summary>32 hexadecimal digits.</summary>
@@ -33,7 +31,6 @@ public readonly record struct LogIdentity(UInt128 Value)
 /// <summary>One start of a log, and how far the log had come when this was said (SEM-6).</summary>
 /// <param name="Mark">Drawn at random when the log was started.</param>
 /// <param name="Position">The last record that was forced.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct LogStart(ulong Mark, long Position);
 
 /// <summary>The identity of a running manager.</summary>

@@ -16,7 +16,7 @@ public readonly record struct NodeName : IComparable<NodeName>
     public string Value => _value ?? "";
 
     /// <summary>True when this is <c>default</c> and names no node.</summary>
-    public bool IsNone => _value is null;
+    internal bool IsNone => _value is null;
 
     /// <summary>Makes a name of a text that is known to be one.</summary>
     /// <exception cref="ArgumentException">The text is no node name; the message says what one is.</exception>

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text;
 
 namespace Ccr.Protocol.Names;
@@ -6,8 +5,7 @@ namespace Ccr.Protocol.Names;
 /// <summary>
 /// The names of an application's embedded managers: "shop-1" with a directory log, "shop-r1" with a shared store.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SlotNames
+internal static class SlotNames
 {
     /// <summary>A node's name has at most 24 characters, and the suffix "-r999" needs five of them.</summary>
     private const int SharedNameMax = 19;

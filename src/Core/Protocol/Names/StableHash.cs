@@ -1,13 +1,10 @@
-using System.ComponentModel;
-
 namespace Ccr.Protocol.Names;
 
 /// <summary>
 /// FNV-1a: the same in every process and on every machine, as the lane of an atomic action has to be
 /// (asn1/CCR-Link.asn1). The runtime's own hashes differ from process to process.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class StableHash
+internal static class StableHash
 {
     private const uint OffsetBasis = 2166136261;
     private const uint Prime = 16777619;

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 
 namespace Ccr.Protocol.Names;
 
@@ -7,7 +6,6 @@ namespace Ccr.Protocol.Names;
 /// The suffix of an atomic-action or branch identifier: form 1, 1 to 64 octets, or form 2, an integer. A form-1
 /// suffix never equals a form-2 suffix (ccr-standard.md 2.3). <c>default</c> is no suffix.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly struct Suffix : IEquatable<Suffix>
 {
     /// <summary>Form 1 of this length is kept as epoch and counter, so our own suffixes need no array.</summary>
@@ -33,7 +31,7 @@ public readonly struct Suffix : IEquatable<Suffix>
     public bool IsInteger => _shape == Shape.Integer;
 
     /// <summary>True for <c>default</c>.</summary>
-    public bool IsNone => _shape == Shape.None;
+    internal bool IsNone => _shape == Shape.None;
 
     /// <summary>The octets of form 1; empty for form 2.</summary>
     public ReadOnlySpan<byte> Octets => _shape == Shape.Counter ? OctetsIn(new byte[CounterOctets]) : _octets;
@@ -60,18 +58,18 @@ public readonly struct Suffix : IEquatable<Suffix>
     /// <summary>
     /// The suffix of an action or a branch that we number: epoch (4 octets) and counter (8 octets), big-endian.
     /// </summary>
-    public static Suffix OfCounter(uint epoch, ulong counter) =>
+    internal static Suffix OfCounter(uint epoch, ulong counter) =>
         new(Shape.Counter, number: unchecked((long)counter), epoch: epoch);
 
     /// <summary>Reads epoch and counter back from a suffix that <see cref="OfCounter"/> shaped.</summary>
-    public bool TryGetCounter(out uint epoch, out ulong counter)
+    internal bool TryGetCounter(out uint epoch, out ulong counter)
     {
         (epoch, counter) = (_epoch, _shape == Shape.Counter ? unchecked((ulong)_number) : 0);
         return _shape == Shape.Counter;
     }
 
     /// <summary>The hash that chooses the lane of an atomic action (asn1/CCR-Link.asn1).</summary>
-    public uint StableHash()
+    internal uint StableHash()
     {
         if (!IsInteger)
         {

@@ -101,7 +101,7 @@ public sealed class XaDatabase
 
     /// <summary>The kind of database.</summary>
     /// <exception cref="NotSupportedException">It is from AddSqlite, AddSqlServer or AddDatabase.</exception>
-    public XaDialect Dialect => TwoPhase
+    internal XaDialect Dialect => TwoPhase
         ?? throw new NotSupportedException($"{Name} is a {Engine.Product} database, which has no XA dialect.");
 
     /// <summary>

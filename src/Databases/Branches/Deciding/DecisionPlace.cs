@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Ccr.Resources.Xa;
 
 /// <summary>
@@ -8,8 +6,7 @@ namespace Ccr.Resources.Xa;
 /// <param name="Action">The action, as <see cref="DecisionTable"/> calls it.</param>
 /// <param name="Decider">The database: 64 bits of managed mode's name, or 8 of assisted mode's.</param>
 /// <param name="IsShort">True for 8 bits: several databases may be meant.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record DecisionPlace(Guid Action, ulong Decider, bool IsShort)
+internal sealed record DecisionPlace(Guid Action, ulong Decider, bool IsShort)
 {
     /// <summary>
     /// True when a database may be meant that <see cref="DecisionTable.OpenAsync"/> gives this number.

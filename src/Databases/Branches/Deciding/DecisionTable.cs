@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Data;
 using System.Data.Common;
 using System.Text;
@@ -13,8 +12,7 @@ namespace Ccr.Resources.Xa;
 /// comes with the transaction that decides, or not at all; a row "rolled back" is a fence, which keeps that one from
 /// coming. Methods throw what the driver throws.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class DecisionTable
+internal static class DecisionTable
 {
     /// <summary>What a role of an application needs, where it is not the one that made the table.</summary>
     public const string Grants = "GRANT USAGE ON SCHEMA ccr TO ROLE; GRANT SELECT, INSERT ON ccr.decisions TO ROLE;";

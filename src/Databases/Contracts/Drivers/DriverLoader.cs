@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
@@ -16,8 +15,7 @@ public sealed class DriverException(string message, Exception? inner = null) : C
 /// "Npgsql.NpgsqlFactory, Npgsql" or "MySqlConnector.MySqlConnectorFactory, MySqlConnector". With a path the assembly,
 /// and what it needs, is loaded from there.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class DriverLoader
+internal static class DriverLoader
 {
     private const string WholeDrivers =
         "The name table keeps the factories of the known drivers. A missing factory is an error.";

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Data.Common;
 
 namespace Ccr.Resources.Xa;
@@ -9,7 +8,6 @@ namespace Ccr.Resources.Xa;
 /// wrong it is over when the call returns.
 /// </param>
 /// <param name="KeepsStatements">See <see cref="XaDatabase.KeepsStatements"/>.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct DriverUse(bool Blocks, bool KeepsStatements)
 {
     /// <summary>The driver's own transaction, where the branch is one: it knows whether it is over.</summary>

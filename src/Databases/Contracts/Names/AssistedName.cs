@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 using System.Globalization;
 using Ccr.Protocol.Names;
 
@@ -22,7 +21,6 @@ namespace Ccr.Resources.Xa;
 /// What the driver takes for the number of its backend's process. Behind a pooler it may be any number, also one below
 /// zero, and nobody's.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct AssistedName(ulong LogHash, byte Decider, uint Epoch, ulong Counter, int Pid)
 {
     private const ulong Bits48 = (1UL << 48) - 1;

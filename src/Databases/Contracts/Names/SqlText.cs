@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using System.Text;
 
@@ -8,8 +7,7 @@ namespace Ccr.Resources.Xa;
 /// Texts and names of others as SQL writes them: in statements, and in lines that people copy. Whoever may prepare a
 /// transaction chooses its name, and nothing in it may end the quotes or hide on a terminal.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SqlText
+internal static class SqlText
 {
     /// <summary>
     /// A text for PostgreSQL, whatever <c>standard_conforming_strings</c> says: <c>'it''s'</c>, and <c>E'..'</c> where

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using Ccr.Protocol.Names;
 
@@ -11,7 +10,6 @@ namespace Ccr.Resources.Xa;
 /// <param name="Action">The atomic action.</param>
 /// <param name="Branch">The branch of it.</param>
 /// <param name="Manager">The manager that decides: node, log, epoch.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record XaName(AtomicActionId Action, BranchId Branch, ManagerIdentity Manager)
 {
     /// <summary>The longest name that PostgreSQL takes: its 200 octets hold a terminating zero.</summary>

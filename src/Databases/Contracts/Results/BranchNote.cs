@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 
 namespace Ccr.Resources.Xa;
@@ -13,7 +12,6 @@ namespace Ccr.Resources.Xa;
 /// </remarks>
 /// <param name="Backend">PostgreSQL's process, MySQL's and MariaDB's connection; 0 when not known.</param>
 /// <param name="Xid">PostgreSQL's 64-bit transaction number; 0 when there is none.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct BranchNote(int Backend, ulong Xid)
 {
     private const string PidHead = "pid=";

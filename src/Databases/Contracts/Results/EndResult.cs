@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Resources.Xa;
@@ -8,7 +7,6 @@ namespace Ccr.Resources.Xa;
 /// <see cref="XaDialect"/>. A Server, or an enlisted branch, says how it ended with a
 /// <see cref="Client.BranchEnd">Ccr.Client.BranchEnd</see>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum BranchEnd
 {
     /// <summary>The database confirms it.</summary>
@@ -28,7 +26,6 @@ public enum BranchEnd
 /// <param name="End">The answer.</param>
 /// <param name="Refusal">Why not, unless it is Done.</param>
 /// <param name="Exception">What the driver threw.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct EndResult(BranchEnd End, Refusal Refusal, Exception? Exception)
 {
     internal static readonly EndResult Done = new(BranchEnd.Done, Refusal.None, null);

@@ -1,10 +1,8 @@
-using System.ComponentModel;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Resources.Xa;
 
 /// <summary>What a database answered to a plain COMMIT.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum OnePhaseOutcome
 {
     /// <summary>Committed, by the database's word.</summary>
@@ -25,7 +23,6 @@ public enum OnePhaseOutcome
 /// <param name="Note">Backend and transaction number, as far as they are known.</param>
 /// <param name="Refusal">Why not, unless it is Committed.</param>
 /// <param name="Exception">What the driver threw.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct OnePhaseResult(
     OnePhaseOutcome Outcome, BranchNote Note, Refusal Refusal, Exception? Exception)
 {

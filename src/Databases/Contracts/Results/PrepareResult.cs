@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Resources.Xa;
@@ -8,7 +7,6 @@ namespace Ccr.Resources.Xa;
 /// <see cref="Client.BranchVote">Ccr.Client.BranchVote</see>, an enlisted branch with an
 /// <see cref="Client.ApplicationVote"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum BranchVote
 {
     /// <summary>
@@ -31,7 +29,6 @@ public enum BranchVote
 /// <param name="Note">For the log; with Ready, and as far as it is known with Unknown.</param>
 /// <param name="Refusal">Why not, with Refused and Unknown.</param>
 /// <param name="Exception">What the driver threw.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct PrepareResult(BranchVote Vote, BranchNote Note, Refusal Refusal, Exception? Exception)
 {
     /// <summary>

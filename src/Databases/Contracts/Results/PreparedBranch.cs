@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Ccr.Resources.Xa;
 
 /// <summary>A prepared branch that a scan found, ours or anybody's.</summary>
@@ -11,7 +9,6 @@ namespace Ccr.Resources.Xa;
 /// <param name="Database">The database it belongs to; empty when the database does not say.</param>
 /// <param name="IsHere">False when it can only be finished through a connection to another database.</param>
 /// <param name="Age">Time since it was prepared, by the database's clock; null when it does not say.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PreparedBranch(
     string NativeName, XaName? Managed, AssistedName? Assisted, ulong Xid, string Owner, string Database, bool IsHere,
     TimeSpan? Age)
@@ -31,7 +28,7 @@ public sealed record PreparedBranch(
             || NativeName.EndsWith($",{XaName.FormatId}", StringComparison.Ordinal));
 
     /// <summary>Where it may have been decided, if the manager's log knows nothing; null: nowhere.</summary>
-    public DecisionPlace? DecidedAt =>
+    internal DecisionPlace? DecidedAt =>
         Managed is { DecidedBy: not 0 } managed
             ? new DecisionPlace(DecisionTable.KeyOf(managed), managed.DecidedBy, IsShort: false)
         : Assisted is { Decider: not 0 } assisted
@@ -46,7 +43,6 @@ public sealed record PreparedBranch(
 /// <param name="XidAge">
 /// PostgreSQL: transactions begun since its own; vacuum cleans nothing that is younger. Null elsewhere.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record OrphanDetails(string NativeName, int? LocksHeld, int? SessionsBlocked, long? XidAge)
 {
     /// <summary>The first of the blocked sessions, for people. Null if there is none, or they are unknown.</summary>

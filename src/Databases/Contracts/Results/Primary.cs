@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using System.Data.Common;
 
 namespace Ccr.Resources.Xa;
 
 /// <summary>Tells primaries from standbys and read-only replicas, which know less and may end nothing.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class Primary
+internal static class Primary
 {
     /// <summary>
     /// Throws, with what to do, unless the connection leads to a server that takes changes. PostgreSQL ends all

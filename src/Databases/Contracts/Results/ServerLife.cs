@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Ccr.Resources.Xa;
 
 /// <summary>How far a server that answers now is the one that answered before.</summary>
@@ -8,5 +6,4 @@ namespace Ccr.Resources.Xa;
 /// Which line of the database's history it goes on. No restart changes it: another one begins when a copy takes the
 /// server's place, or an older state is restored, and what was done last may be missing there. 0: it does not say.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ServerLife(long Started, int Timeline);

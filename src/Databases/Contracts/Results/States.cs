@@ -1,9 +1,6 @@
-using System.ComponentModel;
-
 namespace Ccr.Resources.Xa;
 
 /// <summary>What the connection that worked for a branch is doing.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum BackendState
 {
     /// <summary>It has ended. Its number may be somebody else's later.</summary>
@@ -20,7 +17,6 @@ public enum BackendState
 }
 
 /// <summary>What became of a transaction, asked for by its number.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum TransactionFate
 {
     /// <summary>The database does not know, or no longer.</summary>
@@ -58,7 +54,6 @@ public enum BranchMode
 /// <summary>What a database's settings say against distributed work.</summary>
 /// <param name="Blocks">True when no branch can be prepared, or recovered, like this.</param>
 /// <param name="Sentence">What is wrong and what to do.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RegistrationFinding(bool Blocks, string Sentence)
 {
     /// <summary>True if it does not concern a database that is never prepared.</summary>

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Data;
 using System.Data.Common;
 using System.Runtime.CompilerServices;
@@ -13,7 +12,6 @@ namespace Ccr.Resources.Xa;
 /// so whoever finishes somebody else's branch ends that one's backend first. Whether a branch wrote anything the server
 /// does not say; only a branch that was begun as read-only drops out.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class MySqlDialect : XaDialect, ISessionDialect
 {
     private const string UnknownXid = "XAE04";

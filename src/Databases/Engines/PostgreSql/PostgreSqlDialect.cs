@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Data;
 using System.Data.Common;
 using System.Runtime.CompilerServices;
@@ -12,7 +11,6 @@ namespace Ccr.Resources.Xa;
 /// in one batch, one round trip, behind a question for the transaction's number: the question fails in a failed
 /// transaction, and a number proves that the block still stands; only then PREPARE's success means "prepared".
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class PostgreSqlDialect : XaDialect, ISessionDialect
 {
     private const string XidQuestion = "SELECT pg_catalog.pg_current_xact_id_if_assigned()";

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Client;
 using Ccr.Http;
 using Grpc.Core;
@@ -11,8 +10,7 @@ namespace Ccr.Grpc;
 /// as they are. A handler that fails gives the branch up: the whole action is rolled back.
 /// </summary>
 /// <param name="service">This application as a Server of its node.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CcrServerInterceptor(CcrService service) : Interceptor
+internal sealed class CcrServerInterceptor(CcrService service) : Interceptor
 {
     /// <inheritdoc/>
     public override Task<TResponse> UnaryServerHandler<TRequest, TResponse>(

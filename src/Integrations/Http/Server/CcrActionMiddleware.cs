@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
@@ -24,8 +23,7 @@ namespace Ccr.Http;
 /// <item><term>503</term><description>the service is starting or stopping</description></item>
 /// </list>
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CcrActionMiddleware(RequestDelegate next, CcrService service)
+internal sealed class CcrActionMiddleware(RequestDelegate next, CcrService service)
 {
     /// <summary>The header of an answer that says: the request was not worked at; its body says why.</summary>
     public const string RefusedHeader = "ccr-refused";

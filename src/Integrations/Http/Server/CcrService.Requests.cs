@@ -30,7 +30,7 @@ public sealed partial class CcrService
     }
 
     /// <summary>The same; returns why the work was not begun, or null when it was done.</summary>
-    public Task<Refusal?> TryRunAsync(
+    internal Task<Refusal?> TryRunAsync(
         RequestContext context, Func<BranchContext, CancellationToken, Task> work,
         CancellationToken cancellation = default) => TryRunAsync(context, work, answer: null, cancellation);
 

@@ -20,9 +20,6 @@ public sealed class CcrServiceOptions
     /// <summary>Runs the requests of one transaction one after the other, because they share its connections.</summary>
     public bool OneRequestAtATime { get; set; } = true;
 
-    /// <summary>Has no effect. A request that does not prove its transaction is always rejected.</summary>
-    public bool ProvenRequestsOnly { get; set; }
-
     /// <summary>
     /// Tells callers to require the header <c>ccr-response</c>. With false, they take a gateway's own response for the
     /// service's.

@@ -4,7 +4,7 @@ using System.Numerics;
 namespace Ccr.Asn1;
 
 /// <summary>What sort of values a type has.</summary>
-public enum Asn1Kind
+internal enum Asn1Kind
 {
     /// <summary>BOOLEAN.</summary>
     Boolean,
@@ -65,17 +65,17 @@ public enum Asn1Kind
 }
 
 /// <summary>A name that stands for a number: an enumeration item or a bit.</summary>
-public readonly record struct NamedNumber(string Name, int Number);
+internal readonly record struct NamedNumber(string Name, int Number);
 
 /// <summary>A component of a SEQUENCE or an alternative of a CHOICE.</summary>
 /// <param name="Name">Its identifier.</param>
 /// <param name="Type">Its type, tagged as it is sent.</param>
 /// <param name="Optional">True for OPTIONAL, for DEFAULT, and for extension additions.</param>
 /// <param name="Default">The value that absence stands for, or null.</param>
-public sealed record Asn1Component(string Name, Asn1Type Type, bool Optional, Asn1Value? Default);
+internal sealed record Asn1Component(string Name, Asn1Type Type, bool Optional, Asn1Value? Default);
 
 /// <summary>A type of a module, looked up, with the tags its values carry on the wire.</summary>
-public sealed class Asn1Type
+internal sealed class Asn1Type
 {
     private readonly Lazy<Asn1Shape> _shape;
 

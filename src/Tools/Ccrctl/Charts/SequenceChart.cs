@@ -9,7 +9,7 @@ namespace Ccr.Ccrctl.Charts;
 /// Draws the trace of one atomic action as a sequence chart: a lifeline for the Client,
 /// each CCR Manager and each Server, time running down, one line an event.
 /// </summary>
-public sealed class SequenceChart
+internal sealed class SequenceChart
 {
     private const string TimeHeader = "ms";
     private const int TimeColumns = 12;

@@ -4,7 +4,7 @@ using System.Globalization;
 namespace Ccr.Ccrctl.FileSteps;
 
 /// <summary>What a step of "run" does with its file.</summary>
-public enum FileVerb
+internal enum FileVerb
 {
     /// <summary>Print the content.</summary>
     Read,
@@ -35,7 +35,7 @@ public enum FileVerb
 /// <param name="Text">The text of write, append and expect; "@FILE" stands for a local file's content.</param>
 /// <param name="Amount">The number of add.</param>
 /// <param name="Least">The least that add may leave; null: no limit.</param>
-public sealed record FileStep(
+internal sealed record FileStep(
     string Server, string Path, FileVerb Verb, string Text = "", decimal Amount = 0, decimal? Least = null)
 {
     /// <summary>How a step is written, for --help and for errors.</summary>

@@ -5,7 +5,7 @@ namespace Ccr.Ccrctl.FileSteps;
 /// <summary>Text as editors save it: with a byte-order mark or without, with line ends of Linux or Windows.</summary>
 /// <param name="Mark">The byte-order mark, or nothing.</param>
 /// <param name="Text">The text behind it.</param>
-public sealed record SavedText(string Mark, string Text)
+internal sealed record SavedText(string Mark, string Text)
 {
     private const string ByteOrderMark = "\uFEFF";
 

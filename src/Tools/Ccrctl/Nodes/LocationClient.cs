@@ -4,7 +4,7 @@ using Ccr.Protocol.Messages;
 namespace Ccr.Ccrctl.Nodes;
 
 /// <summary>An operator's questions to the Location Server of one node (asn1/CCR-Location.asn1).</summary>
-public sealed class LocationClient : IAsyncDisposable
+internal sealed class LocationClient : IAsyncDisposable
 {
     private readonly RequestConnection<LocationMessage> _requests;
 

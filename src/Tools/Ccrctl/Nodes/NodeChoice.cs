@@ -3,7 +3,7 @@ using Ccr.Client;
 namespace Ccr.Ccrctl.Nodes;
 
 /// <summary>Which node a command is for: --data, else CCR_DATA, else the one node at hand.</summary>
-public static class NodeChoice
+internal static class NodeChoice
 {
     /// <summary>The environment variable that names a node's data folder.</summary>
     public const string Variable = "CCR_DATA";

@@ -6,7 +6,7 @@ using Ccr.Protocol.Names;
 namespace Ccr.Ccrctl.Nodes;
 
 /// <summary>An operator's session with the CCR Manager of one node (asn1/CCR-Session.asn1, role operator).</summary>
-public sealed class OperatorClient : IAsyncDisposable
+internal sealed class OperatorClient : IAsyncDisposable
 {
     private const int ProtocolVersion = 1;
 

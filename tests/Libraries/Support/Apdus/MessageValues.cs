@@ -6,7 +6,7 @@ namespace Ccr.TestSupport.Apdus;
 /// Random values of the modules' types, with the rules that stand there as comments only: what a name is made of,
 /// how long a suffix is, and that a party has a side inside APDUs alone.
 /// </summary>
-public sealed class MessageValues
+internal sealed class MessageValues
 {
     private const int TitleOctetsMax = 256;
     private const string NodeCharacters = "abcdefghijklmnopqrstuvwxyz0123456789-";

@@ -9,7 +9,7 @@ namespace Ccr.TestSupport;
 /// A real CCR Manager in the test's process: real sockets, a real log, a folder of its own.
 /// <see cref="StopAsync"/> stops it cleanly, <see cref="CrashAsync"/> as if it had died.
 /// </summary>
-public sealed class ManagerFixture : IAsyncDisposable
+internal sealed class ManagerFixture : IAsyncDisposable
 {
     private readonly Action<CcrManagerOptions>? _configure;
     private readonly TimeProvider _time;

@@ -4,7 +4,7 @@ using Ccr.Protocol.Names;
 namespace Ccr.TestSupport;
 
 /// <summary>The greeting of a fake manager.</summary>
-public static class Welcomes
+internal static class Welcomes
 {
     /// <summary>It has all flags, as that of a real manager.</summary>
     public static Welcome Of(ManagerIdentity manager) => new(1, manager)

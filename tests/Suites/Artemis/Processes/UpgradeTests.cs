@@ -14,12 +14,10 @@ public sealed class UpgradeTests
     public async Task A_checkpoint_of_the_first_release_goes_on()
     {
         using ReleasedCheckpoint released = await ReleasedCheckpoint.OfFirstReleaseAsync();
-        if (await released.RestartUnlessRefusedAsync(LoaderSetup.LargerCache))
-        {
-            Directory.Delete(released.PathOf("ctl"), recursive: true);
-            await released.RestartAsync(LoaderSetup.NoCache);
-            await released.RestartAsync(LoaderSetup.LegacyLayout);
-        }
+        await released.RestartOrSkipAsync(LoaderSetup.LargerCache);
+        Directory.Delete(released.PathOf("ctl"), recursive: true);
+        await released.RestartAsync(LoaderSetup.NoCache);
+        await released.RestartAsync(LoaderSetup.LegacyLayout);
     }
 
     /// <summary>A shell and two children, with numbers in the pipe between them: none is lost or repeated.</summary>
@@ -27,11 +25,9 @@ public sealed class UpgradeTests
     public async Task A_checkpoint_of_several_processes_of_the_second_release_goes_on()
     {
         using ReleasedCheckpoint released = await ReleasedCheckpoint.OfSecondReleaseAsync();
-        if (await released.RestartUnlessRefusedAsync(LoaderSetup.LargerCache))
-        {
-            await released.RestartAsync(LoaderSetup.NoCache);
-            await released.RestartAsync(LoaderSetup.LowStackLimit);
-        }
+        await released.RestartOrSkipAsync(LoaderSetup.LargerCache);
+        await released.RestartAsync(LoaderSetup.NoCache);
+        await released.RestartAsync(LoaderSetup.LowStackLimit);
     }
 
     /// <summary>The library that a program was started with is gone, and another one is installed.</summary>

@@ -130,7 +130,7 @@ public sealed class GoneTests
     [Theory]
     [InlineData(Decision.Commit, Outcome.Committed)]
     [InlineData(Decision.Rollback, Outcome.RolledBack)]
-    public void AManualDecisionEndsAsAHazardWhenItsSuperiorIsGone(Decision decision, Outcome outcome)
+    internal void AManualDecisionEndsAsAHazardWhenItsSuperiorIsGone(Decision decision, Outcome outcome)
     {
         Cluster cluster = HeuristicTests.InDoubt(out FakeClient client, commits: true);
         Node osaka = cluster["osaka"];

@@ -13,7 +13,7 @@ public sealed class HeuristicTests
     [Theory]
     [InlineData(Decision.Commit, false)]
     [InlineData(Decision.Rollback, true)]
-    public void ADecisionAgainstACommittedActionIsDamageAndIsReportedOnce(Decision decision, bool damaged)
+    internal void ADecisionAgainstACommittedActionIsDamageAndIsReportedOnce(Decision decision, bool damaged)
     {
         Cluster cluster = InDoubt(out FakeClient client, commits: true);
         FakeClient operatorSession = Resolve(cluster, client, decision);
@@ -34,7 +34,7 @@ public sealed class HeuristicTests
     [Theory]
     [InlineData(Decision.Rollback, false)]
     [InlineData(Decision.Commit, true)]
-    public void ADecisionAgainstARolledBackActionReachesTheSuperiorsManager(Decision decision, bool damaged)
+    internal void ADecisionAgainstARolledBackActionReachesTheSuperiorsManager(Decision decision, bool damaged)
     {
         Cluster cluster = InDoubt(out FakeClient client, commits: false);
         Resolve(cluster, client, decision);

@@ -16,7 +16,7 @@ public sealed class NochangeTests
     [Theory]
     [InlineData(true, NochangeOutcome.Committed)]
     [InlineData(false, NochangeOutcome.RolledBack)]
-    public void ANoChangeBranchThatAskedIsToldTheOutcome(bool otherVote, NochangeOutcome told)
+    internal void ANoChangeBranchThatAskedIsToldTheOutcome(bool otherVote, NochangeOutcome told)
     {
         var cluster = new Cluster(null, "tokyo", "osaka", "nagoya");
         cluster["osaka"].Servers[0].Vote = _ => null;
@@ -101,7 +101,7 @@ public sealed class NochangeTests
     [InlineData(true, NochangeOutcome.Committed)]
     [InlineData(null, NochangeOutcome.Committed)]
     [InlineData(false, NochangeOutcome.RolledBack)]
-    public void OnePhaseFromAForeignSuperiorIsDecidedHere(bool? vote, NochangeOutcome answer)
+    internal void OnePhaseFromAForeignSuperiorIsDecidedHere(bool? vote, NochangeOutcome answer)
     {
         var cluster = new Cluster(null, "tokyo", "osaka");
         cluster["osaka"].Servers[0].Vote = _ => vote;

@@ -11,7 +11,7 @@ public sealed class StatusTests
     [Theory]
     [InlineData(Decision.Commit, Outcome.Committed, "committed here by hand, by root; tokyo")]
     [InlineData(Decision.Rollback, Outcome.RolledBack, "rolled back here by hand, by root; tokyo")]
-    public void ADecisionByHandIsShownAlsoAfterARestart(Decision decision, Outcome outcome, string note)
+    internal void ADecisionByHandIsShownAlsoAfterARestart(Decision decision, Outcome outcome, string note)
     {
         Cluster cluster = HeuristicTests.InDoubt(out FakeClient client, commits: true);
         Assert.Equal(Outcome.InDoubt, Shown(cluster, client).Outcome);

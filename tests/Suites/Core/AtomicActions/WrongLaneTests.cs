@@ -17,7 +17,7 @@ public sealed class WrongLaneTests
     [Theory]
     [InlineData(RecoveryState.Ready, RecoveryState.Unknown)]
     [InlineData(RecoveryState.Commit, RecoveryState.Done)]
-    public void OnlyTheLaneOfTheActionAnswers(RecoveryState asked, RecoveryState answer)
+    internal void OnlyTheLaneOfTheActionAnswers(RecoveryState asked, RecoveryState answer)
     {
         var action = new AtomicActionId(AeTitle.Of(Tokyo.Node), Suffix.OfCounter(1, 7));
         var superior = PartyName.Of(action.Owner);

@@ -132,7 +132,7 @@ public sealed class ForeignPeerTests
     [Theory]
     [InlineData(true, CompletionKind.Committed)]
     [InlineData(false, CompletionKind.Unreported)]
-    public async Task OnlyARootThatReportsCompletionsIsAskedForThem(bool reports, CompletionKind expected)
+    internal async Task OnlyARootThatReportsCompletionsIsAskedForThem(bool reports, CompletionKind expected)
     {
         await using ManagerFixture tokyo = await ManagerFixture.StartAsync("tokyo");
         await using var client = await tokyo.SessionAsync(SessionRole.Client);

@@ -84,7 +84,7 @@ public sealed class HostileSessionTests : IAsyncLifetime
     [InlineData(SessionRole.Client)]
     [InlineData(SessionRole.Server)]
     [InlineData(SessionRole.Location)]
-    public async Task NobodyButAnOperatorGivesOperatorsOrders(SessionRole role)
+    internal async Task NobodyButAnOperatorGivesOperatorsOrders(SessionRole role)
     {
         await using var session = await _manager.SessionAsync(role);
         session.Say(new ResetNode(1, NodeName.Parse("osaka"), "mallory"));

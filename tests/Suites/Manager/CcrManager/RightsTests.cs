@@ -47,7 +47,7 @@ public sealed class RightsTests
     [Theory]
     [InlineData(SessionRole.Server)]
     [InlineData(SessionRole.Location)]
-    public async Task ServingHasToBeGranted(SessionRole role)
+    internal async Task ServingHasToBeGranted(SessionRole role)
     {
         await using ManagerFixture manager = await ManagerFixture.StartAsync(
             "tokyo", options => options.Access = AnotherUser.Access());

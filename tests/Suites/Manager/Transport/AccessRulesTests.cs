@@ -32,7 +32,7 @@ public sealed class AccessRulesTests
     [InlineData("group=apps begin=ben", Ben, new[] { Apps }, Rights.Look | Rights.Begin)]
     [InlineData("group=apps look= begin=@apps", Ann, new[] { Apps }, Rights.Begin)]
     [InlineData("group=apps look= begin=", Ann, new[] { Apps }, Rights.None)]
-    public void Rights_follow_from_user_and_groups(string settings, int user, int[] groups, Rights rights) =>
+    internal void Rights_follow_from_user_and_groups(string settings, int user, int[] groups, Rights rights) =>
         Assert.Equal(rights, Read(settings).Of(user, groups));
 
     [Theory]
@@ -53,7 +53,7 @@ public sealed class AccessRulesTests
     [InlineData(Rights.Serve, "run Servers or register databases at this node: the setting Access:Serve")]
     [InlineData(Rights.Resolve, "resolve transactions manually at this node: the setting Access:Resolve")]
     [InlineData(Rights.Own, "load a driver file into the manager")]
-    public void A_refusal_names_the_user_the_right_and_the_setting(Rights missing, string words) =>
+    internal void A_refusal_names_the_user_the_right_and_the_setting(Rights missing, string words) =>
         Assert.StartsWith("User ann may not " + words, AccessRules.Message("ann", missing), StringComparison.Ordinal);
 
     [Fact]

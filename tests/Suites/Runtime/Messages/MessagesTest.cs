@@ -33,7 +33,7 @@ public abstract class MessagesTest(Servers servers, ITestOutputHelper output) : 
             == $"{count}",
         $"the {table} has {count} rows where {where}", 60_000);
 
-    protected static async Task<HealthProblem> ProblemAsync(CcrRuntime ccr, string kind, string words = "")
+    private protected static async Task<HealthProblem> ProblemAsync(CcrRuntime ccr, string kind, string words = "")
     {
         HealthProblem? found = null;
         await Until.TrueAsync(

@@ -22,7 +22,7 @@ public sealed class CSharpTests
             ```csharp given CcrClient client
             using Ccr.Client;
 
-            await using AtomicAction action = await client.OpenAsync();
+            await using AtomicAction action = await client.BeginAsync();
             action.Finish();
             ```
             """;

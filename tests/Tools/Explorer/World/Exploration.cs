@@ -4,7 +4,7 @@ using Ccr.Explorer.Search;
 namespace Ccr.Explorer.World;
 
 /// <summary>One exploration from its options to its line in the ledger.</summary>
-public sealed class Exploration
+internal sealed class Exploration
 {
     private Exploration(WorldSpace space, SearchResult result)
     {

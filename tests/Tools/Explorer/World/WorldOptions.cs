@@ -4,7 +4,7 @@ using Ccr.Explorer.Nodes;
 namespace Ccr.Explorer.World;
 
 /// <summary>What is explored.</summary>
-public sealed record WorldOptions
+internal sealed record WorldOptions
 {
     /// <summary>Its name in the evidence.</summary>
     public required string Name { get; init; }

@@ -5,7 +5,7 @@ using Ccr.Explorer.Search;
 namespace Ccr.Explorer.World;
 
 /// <content>What nodes do to each other: connections, frames, losses.</content>
-public sealed partial class WorldSpace
+internal sealed partial class WorldSpace
 {
     private void Connects(ReadOnlySpan<int> state, Network network, ISuccessors into, int node, NodeFacts facts)
     {

@@ -6,7 +6,7 @@ namespace Ccr.Explorer.World;
 
 /// <content>What a step changes between the nodes: the same for all states of the nodes, so it is found out once.
 /// </content>
-public sealed partial class WorldSpace
+internal sealed partial class WorldSpace
 {
     private readonly Dictionary<(int Net, int Change, int Outside), Passage> _passages = [];
 

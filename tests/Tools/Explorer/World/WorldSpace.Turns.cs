@@ -13,7 +13,7 @@ namespace Ccr.Explorer.World;
 /// second link that overtakes one on the first, a node's return that overtakes a frame) needs a node that is slower
 /// than the others, and that is a fault like any other: while it is late everything else happens first.
 /// </content>
-public sealed partial class WorldSpace
+internal sealed partial class WorldSpace
 {
     private const int Busy = 3, Reached = 2, Moves = 1;
 

@@ -4,7 +4,7 @@ using Ccr.Explorer.Search;
 namespace Ccr.Explorer.World;
 
 /// <content>What must hold of a whole state, and of the end.</content>
-public sealed partial class WorldSpace
+internal sealed partial class WorldSpace
 {
     // Nothing is left that could still be forced, retried or told; what stands must be what may stay (V1, V2, I10).
     private string? WrongAtEnd(ReadOnlySpan<int> state)

@@ -9,7 +9,7 @@ namespace Ccr.Explorer.World;
 /// The whole: nodes around real lanes, the connections between them, and the faults that are left. A state is a number
 /// for each node, one for the network, and the faults.
 /// </summary>
-public sealed partial class WorldSpace : StateSpace
+internal sealed partial class WorldSpace : StateSpace
 {
     private readonly WorldOptions _options;
     private readonly Cast _cast;

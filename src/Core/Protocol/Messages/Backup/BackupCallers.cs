@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using static Ccr.Protocol.Messages.ComponentTags;
 
@@ -7,8 +6,7 @@ namespace Ccr.Protocol.Messages;
 /// <summary>
 /// Connections through a group's doors, each "OWN-ADDRESS:PORT CALLER:PORT". Anew: those told before are gone.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BackupCallers(bool Anew, IReadOnlyList<string> Opened, IReadOnlyList<string> Closed) : IBerValue
+internal sealed record BackupCallers(bool Anew, IReadOnlyList<string> Opened, IReadOnlyList<string> Closed) : IBerValue
 {
     /// <inheritdoc cref="BackupCallers"/>
     public IReadOnlyList<string> Opened { get; init => field = ValueList.Of(value); } = ValueList.Of(Opened);

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using static Ccr.Protocol.Messages.ComponentTags;
 
@@ -8,8 +7,7 @@ namespace Ccr.Protocol.Messages;
 /// A checkpoint that the backup commits without its manager: its journal record, the launch record if that has changed,
 /// all segments that it needs, and the segments that are pushed without a request.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BackupCommit(
+internal sealed record BackupCommit(
     long Checkpoint, ReadOnlyMemory<byte> Record, ReadOnlyMemory<byte> Launch, IReadOnlyList<SegmentName> Segments,
     IReadOnlyList<SegmentName> Pushed)
     : BackupMessage

@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 
 namespace Ccr.Protocol.Messages;
 
 /// <summary>What a checkpoint server and its backup say to each other (CCR-Backup).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record BackupMessage : IBerMessage
+internal abstract record BackupMessage : IBerMessage
 {
     /// <summary>The number of the alternative of the CHOICE that this is.</summary>
     private protected abstract int Alternative { get; }

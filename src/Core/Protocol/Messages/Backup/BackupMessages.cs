@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -11,8 +10,7 @@ namespace Ccr.Protocol.Messages;
 /// settings, and all segments that it needs. Alone: no other resource takes part in the action. Octets compare by
 /// place, not one by one.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BackupOffer(
+internal sealed record BackupOffer(
     long Checkpoint, AtomicActionId Action, bool Alone, ReadOnlyMemory<byte> Record, ReadOnlyMemory<byte> Launch,
     ReadOnlyMemory<byte> Settings, IReadOnlyList<SegmentName> Segments)
     : BackupMessage, IActionMessage
@@ -60,8 +58,7 @@ public sealed record BackupOffer(
 }
 
 /// <summary>One segment of a group, told from another of the same number by its length and its root hash.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SegmentName(long Number, long Length, UInt128 Hash) : IBerValue
+internal sealed record SegmentName(long Number, long Length, UInt128 Hash) : IBerValue
 {
     private const int HashOctets = 16;
 
@@ -89,8 +86,7 @@ public sealed record SegmentName(long Number, long Length, UInt128 Hash) : IBerV
 }
 
 /// <summary>The backup lacks these octets of a segment.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BackupWant(long Segment, long Offset, long Length) : BackupMessage
+internal sealed record BackupWant(long Segment, long Offset, long Length) : BackupMessage
 {
     private protected override int Alternative => 1;
 
@@ -106,8 +102,7 @@ public sealed record BackupWant(long Segment, long Offset, long Length) : Backup
 }
 
 /// <summary>Octets of a segment. They compare by place, not one by one.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BackupPart(long Segment, long Offset, ReadOnlyMemory<byte> Content) : BackupMessage
+internal sealed record BackupPart(long Segment, long Offset, ReadOnlyMemory<byte> Content) : BackupMessage
 {
     private protected override int Alternative => 2;
 
@@ -123,8 +118,7 @@ public sealed record BackupPart(long Segment, long Offset, ReadOnlyMemory<byte> 
 }
 
 /// <summary>All that a checkpoint needs is durable at the backup.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BackupStored(long Checkpoint) : BackupMessage
+internal sealed record BackupStored(long Checkpoint) : BackupMessage
 {
     /// <summary>The newest jacket whose programs the backup can go on with; null: that of the first release.</summary>
     public int? Jacket { get; init; }
@@ -149,8 +143,7 @@ public sealed record BackupStored(long Checkpoint) : BackupMessage
 }
 
 /// <summary>The backup does not take a checkpoint.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BackupRefused(long Checkpoint, Refusal Refusal) : BackupMessage
+internal sealed record BackupRefused(long Checkpoint, Refusal Refusal) : BackupMessage
 {
     /// <inheritdoc cref="BackupStored.Jacket"/>
     public int? Jacket { get; init; }
@@ -169,8 +162,7 @@ public sealed record BackupRefused(long Checkpoint, Refusal Refusal) : BackupMes
 }
 
 /// <summary>The program runs; said every second.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BackupRunning() : BackupMessage
+internal sealed record BackupRunning() : BackupMessage
 {
     /// <summary>What has changed at the group's doors; null: nothing, or nobody has to know.</summary>
     public BackupCallers? Callers { get; init; }
@@ -206,8 +198,7 @@ public sealed record BackupRunning() : BackupMessage
 }
 
 /// <summary>The program has ended by itself, and is not to go on anywhere.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BackupEnded(int ExitCode) : BackupMessage
+internal sealed record BackupEnded(int ExitCode) : BackupMessage
 {
     private const int ExitCodeMax = 255;
 

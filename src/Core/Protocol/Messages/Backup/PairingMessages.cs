@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -9,8 +8,7 @@ namespace Ccr.Protocol.Messages;
 /// <summary>
 /// The time in which a primary commits nothing without its backup. It ends when one of both has won it at the witness.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BackupPairing(UInt128 Id, NodeName Primary) : IBerValue
+internal sealed record BackupPairing(UInt128 Id, NodeName Primary) : IBerValue
 {
     private const int IdOctets = 16;
 
@@ -57,8 +55,7 @@ public sealed record BackupPairing(UInt128 Id, NodeName Primary) : IBerValue
 }
 
 /// <summary>Segments that a primary brings outside any action, before it pairs again.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BackupAhead(long Checkpoint, IReadOnlyList<SegmentName> Segments) : BackupMessage
+internal sealed record BackupAhead(long Checkpoint, IReadOnlyList<SegmentName> Segments) : BackupMessage
 {
     /// <inheritdoc cref="BackupAhead"/>
     public IReadOnlyList<SegmentName> Segments { get; init => field = ValueList.Of(value); } = ValueList.Of(Segments);
@@ -76,8 +73,7 @@ public sealed record BackupAhead(long Checkpoint, IReadOnlyList<SegmentName> Seg
 }
 
 /// <summary>A node claims a pairing at the witness. Without a node this only asks who has won it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BackupClaim(UInt128 Pairing, NodeName? Node) : BackupMessage
+internal sealed record BackupClaim(UInt128 Pairing, NodeName? Node) : BackupMessage
 {
     private protected override int Alternative => 8;
 
@@ -92,8 +88,7 @@ public sealed record BackupClaim(UInt128 Pairing, NodeName? Node) : BackupMessag
 }
 
 /// <summary>The node that has claimed a pairing first; null: none has.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BackupVerdict(UInt128 Pairing, NodeName? Winner) : BackupMessage
+internal sealed record BackupVerdict(UInt128 Pairing, NodeName? Winner) : BackupMessage
 {
     /// <summary>The identity of the witness's register. Null from release 0.2.0.</summary>
     public UInt128? Register { get; init; }

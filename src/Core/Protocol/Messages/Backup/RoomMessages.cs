@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using static Ccr.Protocol.Messages.ComponentTags;
 
 namespace Ccr.Protocol.Messages;
 
 /// <summary>A part of a group on several nodes. The tag tells it from others that have had its address.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PartName(int Host, int Tag) : IBerValue
+internal sealed record PartName(int Host, int Tag) : IBerValue
 {
     /// <summary>The highest tag.</summary>
     public const int TagMax = 0xFFFF;
@@ -35,8 +33,7 @@ public sealed record PartName(int Host, int Tag) : IBerValue
 }
 
 /// <summary>Each of these parts needs a Server at the backup. Answered as an offer of checkpoint 0 is.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BackupRoom(IReadOnlyList<PartName> Parts) : BackupMessage
+internal sealed record BackupRoom(IReadOnlyList<PartName> Parts) : BackupMessage
 {
     /// <inheritdoc cref="BackupRoom"/>
     public IReadOnlyList<PartName> Parts { get; init => field = ValueList.Of(value); } = ValueList.Of(Parts);
@@ -49,8 +46,7 @@ public sealed record BackupRoom(IReadOnlyList<PartName> Parts) : BackupMessage
 }
 
 /// <summary>All that follows on this connection is about the checkpoints of this part.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BackupAbout(PartName Part) : BackupMessage
+internal sealed record BackupAbout(PartName Part) : BackupMessage
 {
     private protected override int Alternative => 11;
 

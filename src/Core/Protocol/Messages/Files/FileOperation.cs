@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 
 namespace Ccr.Protocol.Messages;
 
 /// <summary>What a Client wants done with a file.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record FileOperation : IBerValue
+internal abstract record FileOperation : IBerValue
 {
     /// <summary>The number of the alternative of the CHOICE that this is.</summary>
     private protected abstract int Alternative { get; }

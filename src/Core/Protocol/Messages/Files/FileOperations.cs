@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using static Ccr.Protocol.Messages.ComponentTags;
 
 namespace Ccr.Protocol.Messages;
 
 /// <summary>Read; for update takes the lock that a later write needs.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ReadFile(bool ForUpdate, long Offset, long Length) : FileOperation
+internal sealed record ReadFile(bool ForUpdate, long Offset, long Length) : FileOperation
 {
     private protected override int Alternative => 0;
 
@@ -22,8 +20,7 @@ public sealed record ReadFile(bool ForUpdate, long Offset, long Length) : FileOp
 }
 
 /// <summary>Write at an offset.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record WriteFile(long Offset, ReadOnlyMemory<byte> Content) : FileOperation
+internal sealed record WriteFile(long Offset, ReadOnlyMemory<byte> Content) : FileOperation
 {
     private protected override int Alternative => 1;
 
@@ -37,8 +34,7 @@ public sealed record WriteFile(long Offset, ReadOnlyMemory<byte> Content) : File
 }
 
 /// <summary>Write at the end.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record AppendFile(ReadOnlyMemory<byte> Content) : FileOperation
+internal sealed record AppendFile(ReadOnlyMemory<byte> Content) : FileOperation
 {
     private protected override int Alternative => 2;
 
@@ -51,8 +47,7 @@ public sealed record AppendFile(ReadOnlyMemory<byte> Content) : FileOperation
 }
 
 /// <summary>Replace the whole content; creates the file where it is missing.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ReplaceFile(ReadOnlyMemory<byte> Content) : FileOperation
+internal sealed record ReplaceFile(ReadOnlyMemory<byte> Content) : FileOperation
 {
     private protected override int Alternative => 3;
 
@@ -65,8 +60,7 @@ public sealed record ReplaceFile(ReadOnlyMemory<byte> Content) : FileOperation
 }
 
 /// <summary>Remove the file.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record DeleteFile() : FileOperation
+internal sealed record DeleteFile() : FileOperation
 {
     private protected override int Alternative => 4;
 

@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 
 namespace Ccr.Protocol.Messages;
 
 /// <summary>What is said to a file Server (CCR-Files).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record FilesMessage : IBerMessage
+internal abstract record FilesMessage : IBerMessage
 {
     /// <summary>The number of the alternative of the CHOICE that this is.</summary>
     private protected abstract int Alternative { get; }

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -6,8 +5,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>A Client works on a file inside an action. The path is relative to the Server's root.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record FilesRequest(
+internal sealed record FilesRequest(
     long Reference, AtomicActionId Action, long Incarnation, string Path, FileOperation Operation)
     : FilesMessage, IActionMessage, IReferenceMessage
 {
@@ -38,8 +36,7 @@ public sealed record FilesRequest(
 }
 
 /// <summary>What the file Server answers. Contents compare by place, not octet by octet.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record FilesReply(long Reference, bool Exists, long Size, ReadOnlyMemory<byte> Content)
+internal sealed record FilesReply(long Reference, bool Exists, long Size, ReadOnlyMemory<byte> Content)
     : FilesMessage, IReferenceMessage
 {
     private protected override int Alternative => 1;
@@ -57,8 +54,7 @@ public sealed record FilesReply(long Reference, bool Exists, long Size, ReadOnly
 }
 
 /// <summary>A request that cannot be served.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record FilesRefused(long Reference, Refusal Refusal) : FilesMessage, IReferenceMessage
+internal sealed record FilesRefused(long Reference, Refusal Refusal) : FilesMessage, IReferenceMessage
 {
     private protected override int Alternative => 2;
 

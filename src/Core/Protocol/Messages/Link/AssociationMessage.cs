@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using static Ccr.Protocol.Messages.ComponentTags;
 
 namespace Ccr.Protocol.Messages;
 
 /// <summary>What concerns one association of a connection.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record AssociationMessage(long Association) : LinkMessage
+internal abstract record AssociationMessage(long Association) : LinkMessage
 {
     private protected override void WriteFields(BerWriter writer) => writer.WriteInteger(C0, Association);
 }

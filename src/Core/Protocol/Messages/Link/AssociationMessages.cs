@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Apdus;
 using Ccr.Protocol.Ber;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -6,8 +5,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>Opens an association: C-INITIALIZE-RI under the association's number.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Associate(long Association, InitializeRi Initialize) : AssociationMessage(Association)
+internal sealed record Associate(long Association, InitializeRi Initialize) : AssociationMessage(Association)
 {
     private protected override int Alternative => 3;
 
@@ -22,8 +20,7 @@ public sealed record Associate(long Association, InitializeRi Initialize) : Asso
 }
 
 /// <summary>The acceptor accepts an association: C-INITIALIZE-RC.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Associated(long Association, InitializeRc Initialize) : AssociationMessage(Association)
+internal sealed record Associated(long Association, InitializeRc Initialize) : AssociationMessage(Association)
 {
     private protected override int Alternative => 4;
 
@@ -38,8 +35,7 @@ public sealed record Associated(long Association, InitializeRc Initialize) : Ass
 }
 
 /// <summary>The acceptor refuses an association.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Rejected(long Association, Refusal Refusal) : AssociationMessage(Association)
+internal sealed record Rejected(long Association, Refusal Refusal) : AssociationMessage(Association)
 {
     private protected override int Alternative => 5;
 
@@ -53,8 +49,7 @@ public sealed record Rejected(long Association, Refusal Refusal) : AssociationMe
 }
 
 /// <summary>One APDU on an association.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Data(long Association, Apdu Apdu) : AssociationMessage(Association)
+internal sealed record Data(long Association, Apdu Apdu) : AssociationMessage(Association)
 {
     private protected override int Alternative => 6;
 
@@ -77,8 +72,7 @@ public sealed record Data(long Association, Apdu Apdu) : AssociationMessage(Asso
 }
 
 /// <summary>C-P-ERROR: this association alone ends.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Abort(long Association, Refusal Refusal) : AssociationMessage(Association)
+internal sealed record Abort(long Association, Refusal Refusal) : AssociationMessage(Association)
 {
     private protected override int Alternative => 8;
 

@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using static Ccr.Protocol.Messages.ComponentTags;
 
 namespace Ccr.Protocol.Messages;
 
 /// <summary>From the superior on a live branch: one more Server at a node that already takes part.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ExtendData(long Association, long Reference, string Server) : AssociationMessage(Association)
+internal sealed record ExtendData(long Association, long Reference, string Server) : AssociationMessage(Association)
 {
     private protected override int Alternative => 7;
 
@@ -31,8 +29,7 @@ public sealed record ExtendData(long Association, long Reference, string Server)
 }
 
 /// <summary>From the subordinate: answers <see cref="ExtendData"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ExtendedData(long Association, long Reference, ServerPlace Place)
+internal sealed record ExtendedData(long Association, long Reference, ServerPlace Place)
     : AssociationMessage(Association)
 {
     private protected override int Alternative => 7;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -6,8 +5,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>How a transaction has ended at its root.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum CompletionKind
+internal enum CompletionKind
 {
     /// <summary>Every branch has confirmed the commit.</summary>
     Committed,
@@ -26,8 +24,7 @@ public enum CompletionKind
 }
 
 /// <summary>A transaction whose root waits for no branch any more.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Completion(AtomicActionId Action, CompletionKind Kind) : IBerValue
+internal sealed record Completion(AtomicActionId Action, CompletionKind Kind) : IBerValue
 {
     /// <inheritdoc/>
     public void Write(BerWriter writer, int tag)
@@ -51,8 +48,7 @@ public sealed record Completion(AtomicActionId Action, CompletionKind Kind) : IB
 /// <summary>
 /// Requests a notification when transactions have ended at their roots, or carries such notifications.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record CompletionNews(
+internal sealed record CompletionNews(
     IReadOnlyList<AtomicActionId> Awaited, int Hops, IReadOnlyList<Completion> Completed) : LinkMessage
 {
     /// <inheritdoc cref="CompletionNews"/>

@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using static Ccr.Protocol.Messages.ComponentTags;
 
 namespace Ccr.Protocol.Messages;
 
 /// <summary>Requests a peer's own health report, for an operator.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record HealthRequest(long Reference) : LinkMessage
+internal sealed record HealthRequest(long Reference) : LinkMessage
 {
     private protected override int Alternative => 21;
 
@@ -16,8 +14,7 @@ public sealed record HealthRequest(long Reference) : LinkMessage
 }
 
 /// <summary>The response to <see cref="HealthRequest"/>. The report has the request's reference.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record HealthReply(NodeHealth Report) : LinkMessage
+internal sealed record HealthReply(NodeHealth Report) : LinkMessage
 {
     private protected override int Alternative => 22;
 

@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using static Ccr.Protocol.Messages.ComponentTags;
 
 namespace Ccr.Protocol.Messages;
 
 /// <summary>What two CCR Managers say to each other (CCR-Link).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record LinkMessage : IBerMessage
+internal abstract record LinkMessage : IBerMessage
 {
     /// <summary>The number of the alternative of the CHOICE that this is.</summary>
     private protected abstract int Alternative { get; }

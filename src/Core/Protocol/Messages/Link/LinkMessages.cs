@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -6,8 +5,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>The first frame of the connection's opener.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LinkHello(
+internal sealed record LinkHello(
     int Version, ManagerIdentity Identity, int Lanes, string Address, string LocationAddress)
     : LinkMessage
 {
@@ -65,8 +63,7 @@ public sealed record LinkHello(
 }
 
 /// <summary>The acceptor's answer to <see cref="LinkHello"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LinkWelcome(
+internal sealed record LinkWelcome(
     int Version, ManagerIdentity Identity, int Lanes, string Address, string LocationAddress)
     : LinkMessage
 {
@@ -119,8 +116,7 @@ public sealed record LinkWelcome(
 }
 
 /// <summary>The connection ends behind this.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LinkRefused(Refusal Refusal) : LinkMessage
+internal sealed record LinkRefused(Refusal Refusal) : LinkMessage
 {
     private protected override int Alternative => 2;
 
@@ -130,8 +126,7 @@ public sealed record LinkRefused(Refusal Refusal) : LinkMessage
 }
 
 /// <summary>Who is where (SEM-7); passed on, the highest epoch kept.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Announce(IReadOnlyList<Announcement> Nodes) : LinkMessage
+internal sealed record Announce(IReadOnlyList<Announcement> Nodes) : LinkMessage
 {
     /// <inheritdoc cref="Announce"/>
     public IReadOnlyList<Announcement> Nodes { get; init => field = ValueList.Of(value); } = ValueList.Of(Nodes);
@@ -164,8 +159,7 @@ public sealed record Announce(IReadOnlyList<Announcement> Nodes) : LinkMessage
 }
 
 /// <summary>Where one node is, by its last word.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Announcement(ManagerIdentity Identity, string Address, string LocationAddress) : IBerValue
+internal sealed record Announcement(ManagerIdentity Identity, string Address, string LocationAddress) : IBerValue
 {
     /// <inheritdoc/>
     public void Write(BerWriter writer, int tag)
@@ -187,8 +181,7 @@ public sealed record Announcement(ManagerIdentity Identity, string Address, stri
 }
 
 /// <summary>The sender's log holds all that the receiver had seen of it, and is forced up to this record.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Reached(long Position) : LinkMessage
+internal sealed record Reached(long Position) : LinkMessage
 {
     private protected override int Alternative => 16;
 
@@ -198,8 +191,7 @@ public sealed record Reached(long Position) : LinkMessage
 }
 
 /// <summary>Asks whether the other side still answers.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Ping(long Reference) : LinkMessage, IReferenceMessage
+internal sealed record Ping(long Reference) : LinkMessage, IReferenceMessage
 {
     private protected override int Alternative => 14;
 
@@ -212,8 +204,7 @@ public sealed record Ping(long Reference) : LinkMessage, IReferenceMessage
 }
 
 /// <summary>Answers <see cref="Ping"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Pong(long Reference) : LinkMessage, IReferenceMessage
+internal sealed record Pong(long Reference) : LinkMessage, IReferenceMessage
 {
     private protected override int Alternative => 15;
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -11,8 +10,7 @@ namespace Ccr.Protocol.Messages;
 /// <param name="Count">How many locks it holds.</param>
 /// <param name="Held">The first of those locks. The ones that others want come first.</param>
 /// <param name="Awaited">The first of the locks for which it waits.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LockUse(
+internal sealed record LockUse(
     AtomicActionId Action, string Server, long Count, IReadOnlyList<HeldLock> Held, IReadOnlyList<HeldLock> Awaited)
     : IBerValue
 {
@@ -50,8 +48,7 @@ public sealed record LockUse(
 /// <param name="Name">What is locked, such as a path.</param>
 /// <param name="IsExclusive">False if other readers may share it.</param>
 /// <param name="Waiters">The transactions that wait for it.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record HeldLock(
+internal sealed record HeldLock(
     AtomicActionId Holder, string Name, bool IsExclusive, IReadOnlyList<AtomicActionId> Waiters) : IBerValue
 {
     /// <inheritdoc cref="HeldLock"/>

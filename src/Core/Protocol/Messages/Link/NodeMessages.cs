@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -8,8 +7,7 @@ namespace Ccr.Protocol.Messages;
 /// <summary>
 /// Heuristic damage against an action that rolled back, which no APDU can carry (SEM-4); repeated until noted.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record DamageReport(AtomicActionId Action, Damage Damage) : LinkMessage, IActionMessage
+internal sealed record DamageReport(AtomicActionId Action, Damage Damage) : LinkMessage, IActionMessage
 {
     private protected override int Alternative => 10;
 
@@ -24,8 +22,7 @@ public sealed record DamageReport(AtomicActionId Action, Damage Damage) : LinkMe
 }
 
 /// <summary>The superior's manager has noted the damage.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record DamageNoted(AtomicActionId Action, Damage Damage) : LinkMessage, IActionMessage
+internal sealed record DamageNoted(AtomicActionId Action, Damage Damage) : LinkMessage, IActionMessage
 {
     private protected override int Alternative => 11;
 
@@ -39,8 +36,7 @@ public sealed record DamageNoted(AtomicActionId Action, Damage Damage) : LinkMes
 }
 
 /// <summary>Asks a node what it recorded of an action.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TraceRequest(long Reference, AtomicActionId Action)
+internal sealed record TraceRequest(long Reference, AtomicActionId Action)
     : LinkMessage, IActionMessage, IReferenceMessage
 {
     private protected override int Alternative => 12;
@@ -55,8 +51,7 @@ public sealed record TraceRequest(long Reference, AtomicActionId Action)
 }
 
 /// <summary>What a node recorded of an action.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TraceReply(long Reference, IReadOnlyList<TraceEvent> Events) : LinkMessage, IReferenceMessage
+internal sealed record TraceReply(long Reference, IReadOnlyList<TraceEvent> Events) : LinkMessage, IReferenceMessage
 {
     private const int Number = 13;
 
@@ -90,8 +85,7 @@ public sealed record TraceReply(long Reference, IReadOnlyList<TraceEvent> Events
 /// <summary>
 /// One arrow of an action's sequence chart; the time is the recorder's, microseconds since 1970-01-01 UTC.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TraceEvent(
+internal sealed record TraceEvent(
     AtomicActionId Action, long TimeUs, NodeName Node, string From, string To, string What)
     : IBerValue
 {

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -6,8 +5,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>Asks a peer for its own view of open transactions. The peer does not pass the question on.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record OpenRequest(long Reference, IReadOnlyList<AtomicActionId> Actions) : LinkMessage
+internal sealed record OpenRequest(long Reference, IReadOnlyList<AtomicActionId> Actions) : LinkMessage
 {
     /// <inheritdoc cref="OpenRequest"/>
     public IReadOnlyList<AtomicActionId> Actions { get; init => field = ValueList.Of(value); } = ValueList.Of(Actions);
@@ -24,8 +22,7 @@ public sealed record OpenRequest(long Reference, IReadOnlyList<AtomicActionId> A
 }
 
 /// <summary>The response to <see cref="OpenRequest"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record OpenReply(long Reference, OpenView View) : LinkMessage
+internal sealed record OpenReply(long Reference, OpenView View) : LinkMessage
 {
     private protected override int Alternative => 20;
 

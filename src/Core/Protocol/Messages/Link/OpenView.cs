@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -9,8 +8,7 @@ namespace Ccr.Protocol.Messages;
 /// <param name="Parts">One for each transaction that is open at the node. A Server reports none.</param>
 /// <param name="Uses">One for each transaction and Server with a lock or a wait.</param>
 /// <param name="Notes">What could not be read, for people.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record OpenView(IReadOnlyList<OpenPart> Parts, IReadOnlyList<LockUse> Uses, IReadOnlyList<string> Notes)
+internal sealed record OpenView(IReadOnlyList<OpenPart> Parts, IReadOnlyList<LockUse> Uses, IReadOnlyList<string> Notes)
 {
     /// <summary>A question about more transactions is answered for the first ones only.</summary>
     public const int ActionsMax = 200;
@@ -48,8 +46,7 @@ public sealed record OpenView(IReadOnlyList<OpenPart> Parts, IReadOnlyList<LockU
 /// <param name="MoreServers">How many further ones are left out.</param>
 /// <param name="Nodes">Its superiors and subordinates.</param>
 /// <param name="Program">Null except at the root, and after the program has disconnected.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record OpenPart(
+internal sealed record OpenPart(
     AtomicActionId Action, IReadOnlyList<string> Servers, long MoreServers, IReadOnlyList<NodeName> Nodes,
     ProgramStatus? Program) : IBerValue
 {
@@ -86,8 +83,7 @@ public sealed record OpenPart(
 /// <param name="Name">What the program calls itself.</param>
 /// <param name="ProcessId">As the kernel of its node reports it. 0 if it is unknown.</param>
 /// <param name="User">As the kernel of its node reports it. Empty if it is unknown.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ProgramStatus(string Name, long ProcessId, string User)
+internal sealed record ProgramStatus(string Name, long ProcessId, string User)
 {
     internal void Write(BerWriter writer, int tag)
     {

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -15,8 +14,7 @@ namespace Ccr.Protocol.Messages;
 /// <param name="Address">The address of the replica's manager, or empty if it is unknown.</param>
 /// <param name="Caller">The node that calls the service.</param>
 /// <param name="Failed">An earlier choice that the caller could not reach, or null.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ReplicaData(
+internal sealed record ReplicaData(
     long Association, long Reference, string Server, NodeName Node, string Address, NodeName Caller, NodeName? Failed)
     : AssociationMessage(Association)
 {

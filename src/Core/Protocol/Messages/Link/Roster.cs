@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using static Ccr.Protocol.Messages.ComponentTags;
 
@@ -7,8 +6,7 @@ namespace Ccr.Protocol.Messages;
 /// <summary>What a replica tells its peers about itself and its application (ADR 0022).</summary>
 /// <param name="Services">The services for which the sender accepts new branches now.</param>
 /// <param name="Slots">The other slots of its application that have an owner, as its store lists them.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Roster(IReadOnlyList<string> Services, IReadOnlyList<Announcement> Slots) : IBerValue
+internal sealed record Roster(IReadOnlyList<string> Services, IReadOnlyList<Announcement> Slots) : IBerValue
 {
     /// <inheritdoc cref="Roster"/>
     public IReadOnlyList<string> Services { get; init => field = ValueList.Of(value); } = ValueList.Of(Services);

@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using static Ccr.Protocol.Messages.ComponentTags;
 
 namespace Ccr.Protocol.Messages;
 
 /// <summary>From the superior, before C-COMMIT-RI: its caller waits for <see cref="VisibleData"/> (SEM-2).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record AskVisibleData(long Association) : AssociationMessage(Association)
+internal sealed record AskVisibleData(long Association) : AssociationMessage(Association)
 {
     private protected override int Alternative => 7;
 
@@ -20,8 +18,7 @@ public sealed record AskVisibleData(long Association) : AssociationMessage(Assoc
 }
 
 /// <summary>From the subordinate: all branches below it have committed without damage. C-COMMIT-RC follows.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record VisibleData(long Association) : AssociationMessage(Association)
+internal sealed record VisibleData(long Association) : AssociationMessage(Association)
 {
     private protected override int Alternative => 7;
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -6,8 +5,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>Carries a report along one branch between two nodes, towards the root or away from it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record WaitNews(AtomicActionId Action, BranchId Branch, WaitReport Report) : LinkMessage
+internal sealed record WaitNews(AtomicActionId Action, BranchId Branch, WaitReport Report) : LinkMessage
 {
     private protected override int Alternative => 18;
 

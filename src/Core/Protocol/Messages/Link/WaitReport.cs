@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using static Ccr.Protocol.Messages.ComponentTags;
 
@@ -8,8 +7,7 @@ namespace Ccr.Protocol.Messages;
 /// <param name="Transaction">The ID of the waiting transaction.</param>
 /// <param name="Place">Where the transaction waits, for messages.</param>
 /// <param name="Wait">A random number. It identifies the waiting statement, or the full pool.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record WaitStep(string Transaction, string Place, long Wait) : IBerValue
+internal sealed record WaitStep(string Transaction, string Place, long Wait) : IBerValue
 {
     /// <inheritdoc/>
     public void Write(BerWriter writer, int tag)
@@ -35,8 +33,7 @@ public sealed record WaitStep(string Transaction, string Place, long Wait) : IBe
 /// <param name="IsOfPool">True if the origin waits for a connection, and false if it waits for a lock.</param>
 /// <param name="Began">When the origin's transaction began, in UTC ticks. Its root sets this for a lock.</param>
 /// <param name="Lap">The origin raises this when the chain comes back, to confirm the cycle.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record WaitChain(IReadOnlyList<WaitStep> Steps, bool IsOfPool, long Began, int Lap) : IBerValue
+internal sealed record WaitChain(IReadOnlyList<WaitStep> Steps, bool IsOfPool, long Began, int Lap) : IBerValue
 {
     /// <inheritdoc cref="WaitChain"/>
     public IReadOnlyList<WaitStep> Steps { get; init => field = ValueList.Of(value); } = ValueList.Of(Steps);
@@ -73,8 +70,7 @@ public sealed record WaitChain(IReadOnlyList<WaitStep> Steps, bool IsOfPool, lon
 /// </summary>
 /// <param name="Sender">A random number that identifies the part.</param>
 /// <param name="Chains">The chains that end with one of the sender's waits.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record WaitReport(long Sender, IReadOnlyList<WaitChain> Chains) : IBerValue
+internal sealed record WaitReport(long Sender, IReadOnlyList<WaitChain> Chains) : IBerValue
 {
     /// <inheritdoc cref="WaitReport"/>
     public IReadOnlyList<WaitChain> Chains { get; init => field = ValueList.Of(value); } = ValueList.Of(Chains);

@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 
 namespace Ccr.Protocol.Messages;
 
 /// <summary>What is said to a Location Server (CCR-Location).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record LocationMessage : IBerMessage
+internal abstract record LocationMessage : IBerMessage
 {
     /// <summary>The number of the alternative of the CHOICE that this is.</summary>
     private protected abstract int Alternative { get; }

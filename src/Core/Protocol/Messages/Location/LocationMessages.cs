@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using static Ccr.Protocol.Messages.ComponentTags;
 
 namespace Ccr.Protocol.Messages;
 
 /// <summary>A Server of this node registers, or renews its lease.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RegisterPlace(long Reference, Place Place, int LeaseMs) : LocationMessage, IReferenceMessage
+internal sealed record RegisterPlace(long Reference, Place Place, int LeaseMs) : LocationMessage, IReferenceMessage
 {
     private protected override int Alternative => 0;
 
@@ -22,8 +20,7 @@ public sealed record RegisterPlace(long Reference, Place Place, int LeaseMs) : L
 }
 
 /// <summary>The lease that was given.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PlaceRegistered(long Reference, int LeaseMs) : LocationMessage, IReferenceMessage
+internal sealed record PlaceRegistered(long Reference, int LeaseMs) : LocationMessage, IReferenceMessage
 {
     private protected override int Alternative => 1;
 
@@ -38,8 +35,7 @@ public sealed record PlaceRegistered(long Reference, int LeaseMs) : LocationMess
 }
 
 /// <summary>A Server ends its registration.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Withdraw(long Reference, string Server, long Incarnation) : LocationMessage, IReferenceMessage
+internal sealed record Withdraw(long Reference, string Server, long Incarnation) : LocationMessage, IReferenceMessage
 {
     private protected override int Alternative => 2;
 
@@ -57,8 +53,7 @@ public sealed record Withdraw(long Reference, string Server, long Incarnation) :
 /// <summary>
 /// Where is this Server? Fresh: not from a cache. From a peer: for this node alone, never passed on.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LookUp(long Reference, string Server, bool Fresh, bool FromPeer)
+internal sealed record LookUp(long Reference, string Server, bool Fresh, bool FromPeer)
     : LocationMessage, IReferenceMessage
 {
     private protected override int Alternative => 3;
@@ -76,8 +71,7 @@ public sealed record LookUp(long Reference, string Server, bool Fresh, bool From
 }
 
 /// <summary>Where a Server is.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PlaceFound(long Reference, Place Place, bool Cached) : LocationMessage, IReferenceMessage
+internal sealed record PlaceFound(long Reference, Place Place, bool Cached) : LocationMessage, IReferenceMessage
 {
     private protected override int Alternative => 4;
 
@@ -93,8 +87,7 @@ public sealed record PlaceFound(long Reference, Place Place, bool Cached) : Loca
 }
 
 /// <summary>A request that cannot be served.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LocationRefused(long Reference, Refusal Refusal) : LocationMessage, IReferenceMessage
+internal sealed record LocationRefused(long Reference, Refusal Refusal) : LocationMessage, IReferenceMessage
 {
     private protected override int Alternative => 5;
 
@@ -109,8 +102,7 @@ public sealed record LocationRefused(long Reference, Refusal Refusal) : Location
 }
 
 /// <summary>Asks for all registrations of this node.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ListPlaces(long Reference) : LocationMessage, IReferenceMessage
+internal sealed record ListPlaces(long Reference) : LocationMessage, IReferenceMessage
 {
     private protected override int Alternative => 6;
 
@@ -123,8 +115,7 @@ public sealed record ListPlaces(long Reference) : LocationMessage, IReferenceMes
 }
 
 /// <summary>Answers <see cref="ListPlaces"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Places(long Reference, IReadOnlyList<Place> Items) : LocationMessage, IReferenceMessage
+internal sealed record Places(long Reference, IReadOnlyList<Place> Items) : LocationMessage, IReferenceMessage
 {
     /// <inheritdoc cref="Places"/>
     public IReadOnlyList<Place> Items { get; init => field = ValueList.Of(value); } = ValueList.Of(Items);

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -6,8 +5,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>Where one Server is: "unix:PATH" or "tcp:HOST:PORT" addresses.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Place(
+internal sealed record Place(
     string Server, NodeName Node, string Kind, long Incarnation, IReadOnlyList<string> Addresses)
     : IBerValue
 {

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -6,8 +5,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>A branch to another node; the address is a hint.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Subordinate(NodeName Node, BranchId Branch, string Address) : IBerValue
+internal sealed record Subordinate(NodeName Node, BranchId Branch, string Address) : IBerValue
 {
     /// <inheritdoc/>
     public void Write(BerWriter writer, int tag)
@@ -32,8 +30,7 @@ public sealed record Subordinate(NodeName Node, BranchId Branch, string Address)
 /// <param name="Server">The Server's name.</param>
 /// <param name="Branch">The branch.</param>
 /// <param name="Note">Of an application branch: what its database's Server needs to end it; else null.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ServerBranch(string Server, BranchId Branch, string? Note = null) : IBerValue
+internal sealed record ServerBranch(string Server, BranchId Branch, string? Note = null) : IBerValue
 {
     /// <inheritdoc/>
     public void Write(BerWriter writer, int tag)

@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 
 namespace Ccr.Protocol.Messages;
 
 /// <summary>The content of a record of the atomic-action log (CCR-Log).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record LogContent : IBerMessage, IBerValue
+internal abstract record LogContent : IBerMessage, IBerValue
 {
     /// <summary>The number of the alternative of the CHOICE that this is.</summary>
     private protected abstract int Alternative { get; }

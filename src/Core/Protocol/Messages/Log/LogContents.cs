@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -6,8 +5,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>The log was started again; forced before anything else is answered.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record EpochRecord(ManagerIdentity Identity, int Format) : LogContent
+internal sealed record EpochRecord(ManagerIdentity Identity, int Format) : LogContent
 {
     private protected override int Alternative => 0;
 
@@ -25,8 +23,7 @@ public sealed record EpochRecord(ManagerIdentity Identity, int Format) : LogCont
 /// Forced before C-READY-RI: the branch to the superior, where the superior was last (a hint), the ready branches
 /// below.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LogReady(
+internal sealed record LogReady(
     AtomicActionId Action, BranchId Branch, ManagerIdentity Superior, string Address,
     IReadOnlyList<Subordinate> Subordinates, IReadOnlyList<ServerBranch> Servers)
     : LogContent
@@ -65,8 +62,7 @@ public sealed record LogReady(
 }
 
 /// <summary>Forced before the first C-COMMIT-RI, or Commit to a Server; no branch and superior at the root.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LogCommit(
+internal sealed record LogCommit(
     AtomicActionId Action, BranchId? Branch, ManagerIdentity? Superior, IReadOnlyList<Subordinate> Subordinates,
     IReadOnlyList<ServerBranch> Servers)
     : LogContent
@@ -104,8 +100,7 @@ public sealed record LogCommit(
 }
 
 /// <summary>A heuristic decision; forced before it is acted upon.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Heuristic(
+internal sealed record Heuristic(
     AtomicActionId Action, BranchId Branch, Decision Decision, long TimeUs, string Operator)
     : LogContent
 {
@@ -126,8 +121,7 @@ public sealed record Heuristic(
 }
 
 /// <summary>Forced before the confirm that reports it; kept until an operator forgets it (SEM-4).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LogDamage(
+internal sealed record LogDamage(
     AtomicActionId Action, BranchId? Branch, ManagerIdentity? Superior, Outcome Outcome,
     IReadOnlyList<Damage> Damages, bool Reported)
     : LogContent
@@ -163,8 +157,7 @@ public sealed record LogDamage(
 }
 
 /// <summary>Nothing is left to do. Not forced, but at a subordinate that committed: before its confirm.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Forget(AtomicActionId Action, BranchId? Branch, Outcome Outcome) : LogContent
+internal sealed record Forget(AtomicActionId Action, BranchId? Branch, Outcome Outcome) : LogContent
 {
     private protected override int Alternative => 5;
 
@@ -180,8 +173,7 @@ public sealed record Forget(AtomicActionId Action, BranchId? Branch, Outcome Out
 }
 
 /// <summary>What was live when the log's first part was dropped; a large one comes in several parts.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Checkpoint(int Part, int Parts, ManagerIdentity Identity, IReadOnlyList<LogContent> Live)
+internal sealed record Checkpoint(int Part, int Parts, ManagerIdentity Identity, IReadOnlyList<LogContent> Live)
     : LogContent
 {
     /// <inheritdoc cref="Checkpoint"/>
@@ -205,8 +197,7 @@ public sealed record Checkpoint(int Part, int Parts, ManagerIdentity Identity, I
 /// <summary>
 /// This Server may hold outcomes that it decided alone; forced before the first of each epoch (SEM-5).
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record OnePhaseServer(string Server) : LogContent
+internal sealed record OnePhaseServer(string Server) : LogContent
 {
     private protected override int Alternative => 7;
 
@@ -219,8 +210,7 @@ public sealed record OnePhaseServer(string Server) : LogContent
 }
 
 /// <summary>What an operator did, for the record.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record OperatorNote(long TimeUs, string Operator, string Text) : LogContent
+internal sealed record OperatorNote(long TimeUs, string Operator, string Text) : LogContent
 {
     private protected override int Alternative => 8;
 
@@ -239,8 +229,7 @@ public sealed record OperatorNote(long TimeUs, string Operator, string Text) : L
 /// Outcomes of our actions up to (epoch, counter) may have been dropped without an acknowledgement: nobody is told
 /// "rolled back" of them (SEM-1). The highest counts.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record OutcomeHorizon(uint Epoch, long Counter) : LogContent
+internal sealed record OutcomeHorizon(uint Epoch, long Counter) : LogContent
 {
     private protected override int Alternative => 9;
 

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -7,8 +6,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>What octets from a log turned out to be.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum LogRecordVerdict
+internal enum LogRecordVerdict
 {
     /// <summary>A record of this log, whole.</summary>
     Good,
@@ -34,8 +32,7 @@ public enum LogRecordVerdict
 /// How many records directly before this one were not known to be forced when it was appended. What stood before
 /// those was (docs/adr/0007-torn-batches.md). A log of format 1 does not say it, and claims that all were.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LogRecord(LogIdentity Log, long Sequence, LogContent Content, long Unforced = 0) : IBerMessage
+internal sealed record LogRecord(LogIdentity Log, long Sequence, LogContent Content, long Unforced = 0) : IBerMessage
 {
     private const int ChecksumOctets = sizeof(uint);
 

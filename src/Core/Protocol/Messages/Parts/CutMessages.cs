@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -6,8 +5,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>How far a part of a group has come with a checkpoint.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum CutStep
+internal enum CutStep
 {
     /// <summary>Its processes can be stopped.</summary>
     Willing,
@@ -23,8 +21,7 @@ public enum CutStep
 }
 
 /// <summary>The part is about to get a branch of this action. Backed: the backup has one for it, too.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record CutBegun(AtomicActionId Action, bool Backed) : PartsMessage, IActionMessage
+internal sealed record CutBegun(AtomicActionId Action, bool Backed) : PartsMessage, IActionMessage
 {
     private protected override int Alternative => 3;
 
@@ -38,8 +35,7 @@ public sealed record CutBegun(AtomicActionId Action, bool Backed) : PartsMessage
 }
 
 /// <summary>From a part: it has reached a step. From the home: all have.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record CutReached(AtomicActionId Action, long Attempt, CutStep Step) : PartsMessage, IActionMessage
+internal sealed record CutReached(AtomicActionId Action, long Attempt, CutStep Step) : PartsMessage, IActionMessage
 {
     private protected override int Alternative => 4;
 
@@ -55,8 +51,7 @@ public sealed record CutReached(AtomicActionId Action, long Attempt, CutStep Ste
 }
 
 /// <summary>Nothing comes of an attempt; and, unless it is tried again, of the action.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record CutGivenUp(AtomicActionId Action, long Attempt, bool Again, string Reason)
+internal sealed record CutGivenUp(AtomicActionId Action, long Attempt, bool Again, string Reason)
     : PartsMessage, IActionMessage
 {
     private protected override int Alternative => 5;

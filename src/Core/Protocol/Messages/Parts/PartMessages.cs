@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -6,8 +5,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>What a part of a group has come to.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum PartCondition
+internal enum PartCondition
 {
     /// <summary>It asks to become a part.</summary>
     Joining,
@@ -26,8 +24,7 @@ public enum PartCondition
 }
 
 /// <summary>What a group's home tells a part to do.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum PartVerb
+internal enum PartVerb
 {
     /// <summary>Its processes may run.</summary>
     Go,
@@ -49,8 +46,7 @@ public enum PartVerb
 /// What a part says first, and at each change. Each welcome begins another life of it; the host is the last
 /// number of its address in the group's network.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PartState(NodeName Node, long Life, PartCondition Condition, int Host, string Reason)
+internal sealed record PartState(NodeName Node, long Life, PartCondition Condition, int Host, string Reason)
     : PartsMessage
 {
     /// <summary>The highest host.</summary>
@@ -87,8 +83,7 @@ public sealed record PartState(NodeName Node, long Life, PartCondition Condition
 /// <summary>
 /// A part is to be built: anew, or from the checkpoint of an action. Octets compare by place, not one by one.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PartWelcome(long Life, int Host, ReadOnlyMemory<byte> Settings, AtomicActionId? Cut) : PartsMessage
+internal sealed record PartWelcome(long Life, int Host, ReadOnlyMemory<byte> Settings, AtomicActionId? Cut) : PartsMessage
 {
     private protected override int Alternative => 1;
 
@@ -106,8 +101,7 @@ public sealed record PartWelcome(long Life, int Host, ReadOnlyMemory<byte> Setti
 }
 
 /// <summary>What a part is to do, and why.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PartOrder(PartVerb Verb, string Reason) : PartsMessage
+internal sealed record PartOrder(PartVerb Verb, string Reason) : PartsMessage
 {
     private protected override int Alternative => 2;
 
@@ -122,8 +116,7 @@ public sealed record PartOrder(PartVerb Verb, string Reason) : PartsMessage
 }
 
 /// <summary>An IPv4 packet of the group's network. Octets compare by place, not one by one.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PartPacket(ReadOnlyMemory<byte> Content) : PartsMessage
+internal sealed record PartPacket(ReadOnlyMemory<byte> Content) : PartsMessage
 {
     private protected override int Alternative => 6;
 
@@ -133,8 +126,7 @@ public sealed record PartPacket(ReadOnlyMemory<byte> Content) : PartsMessage
 }
 
 /// <summary>Octets of packets that have come over this connection so far.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PacketsTaken(long Octets) : PartsMessage
+internal sealed record PacketsTaken(long Octets) : PartsMessage
 {
     private protected override int Alternative => 7;
 
@@ -144,8 +136,7 @@ public sealed record PacketsTaken(long Octets) : PartsMessage
 }
 
 /// <summary>A part of a group that has a backup is there. Brings: the backup has spoken to it since the last.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PartAlive(bool HasManager, bool Brings) : PartsMessage
+internal sealed record PartAlive(bool HasManager, bool Brings) : PartsMessage
 {
     private protected override int Alternative => 8;
 
@@ -159,8 +150,7 @@ public sealed record PartAlive(bool HasManager, bool Brings) : PartsMessage
 }
 
 /// <summary>To a part: bring the last checkpoint to the backup. From it: why that is not there, or empty.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PartAhead(string Failure) : PartsMessage
+internal sealed record PartAhead(string Failure) : PartsMessage
 {
     private protected override int Alternative => 9;
 

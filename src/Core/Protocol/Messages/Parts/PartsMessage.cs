@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 
 namespace Ccr.Protocol.Messages;
 
 /// <summary>What the checkpoint servers of one group on several nodes say to each other (CCR-Parts).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record PartsMessage : IBerMessage
+internal abstract record PartsMessage : IBerMessage
 {
     /// <summary>The number of the alternative of the CHOICE that this is.</summary>
     private protected abstract int Alternative { get; }

@@ -9,7 +9,7 @@ public sealed record Damage(NodeName Node, BranchId Branch, DamageKind Kind, Dam
     : IBerValue
 {
     /// <inheritdoc/>
-    public void Write(BerWriter writer, int tag)
+    void IBerValue.Write(BerWriter writer, int tag)
     {
         int mark = writer.Begin(tag);
         writer.WriteNode(C0, Node);

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Ccr.Protocol.Messages;
 
 /// <summary>Why a request was rejected or a transaction rolled back. Later versions may add values.</summary>
@@ -111,7 +109,6 @@ public enum DamageKind
 }
 
 /// <summary>Which way a heuristic decision went.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum DamageTaken
 {
     /// <summary>It was committed.</summary>

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -6,8 +5,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>In C-INITIALIZE-RI and -RC: who speaks (SEM-6).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record IdentityData(ManagerIdentity Identity) : ProfileData
+internal sealed record IdentityData(ManagerIdentity Identity) : ProfileData
 {
     private protected override int Alternative => 0;
 
@@ -20,8 +18,7 @@ public sealed record IdentityData(ManagerIdentity Identity) : ProfileData
 /// In C-BEGIN-RI: the ancestors, the Servers of the receiver that are to begin, the time that is left (0: no
 /// limit).
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BeginData(IReadOnlyList<NodeName> Path, IReadOnlyList<string> Servers, int TimeoutMs)
+internal sealed record BeginData(IReadOnlyList<NodeName> Path, IReadOnlyList<string> Servers, int TimeoutMs)
     : ProfileData
 {
     /// <inheritdoc cref="BeginData"/>
@@ -51,8 +48,7 @@ public sealed record BeginData(IReadOnlyList<NodeName> Path, IReadOnlyList<strin
 }
 
 /// <summary>In C-BEGIN-RC: where each Server began, or why not.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BegunData(IReadOnlyList<ServerPlace> Places) : ProfileData
+internal sealed record BegunData(IReadOnlyList<ServerPlace> Places) : ProfileData
 {
     /// <inheritdoc cref="BegunData"/>
     public IReadOnlyList<ServerPlace> Places { get; init => field = ValueList.Of(value); } = ValueList.Of(Places);
@@ -68,8 +64,7 @@ public sealed record BegunData(IReadOnlyList<ServerPlace> Places) : ProfileData
 }
 
 /// <summary>In C-ROLLBACK-RI: why.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RefusalData(Refusal Refusal) : ProfileData
+internal sealed record RefusalData(Refusal Refusal) : ProfileData
 {
     private protected override int Alternative => 3;
 
@@ -79,8 +74,7 @@ public sealed record RefusalData(Refusal Refusal) : ProfileData
 }
 
 /// <summary>In C-COMMIT-RC, C-ROLLBACK-RC and C-RECOVER-RC: heuristic damage below (SEM-4).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record HeuristicReport(IReadOnlyList<Damage> Damages) : ProfileData
+internal sealed record HeuristicReport(IReadOnlyList<Damage> Damages) : ProfileData
 {
     /// <inheritdoc cref="HeuristicReport"/>
     public IReadOnlyList<Damage> Damages { get; init => field = ValueList.Of(value); } = ValueList.Of(Damages);

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Apdus;
 using Ccr.Protocol.Ber;
 
@@ -8,8 +7,7 @@ namespace Ccr.Protocol.Messages;
 /// Profile-data inside the user data of an APDU: one EXTERNAL with indirect-reference 5, the data context, that
 /// holds it as single-ASN1-type (asn1/CCR-Profile.asn1).
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ProfileUserData
+internal static class ProfileUserData
 {
     /// <summary>The presentation context of Profile-data.</summary>
     public const long DataContext = 5;

@@ -11,10 +11,10 @@ public sealed record Refusal(RefusalCode Code, string Text) : IBerValue
     public static readonly Refusal None = new(RefusalCode.Unspecified, "");
 
     /// <summary>The service whose timeout or refusal of load is the cause, or null.</summary>
-    public string? OverloadedService { get; init; }
+    internal string? OverloadedService { get; init; }
 
     /// <inheritdoc/>
-    public void Write(BerWriter writer, int tag)
+    void IBerValue.Write(BerWriter writer, int tag)
     {
         int mark = writer.Begin(tag);
         WriteFields(writer);

@@ -22,7 +22,7 @@ public sealed record RequestContext(AtomicActionId Action, BranchId Branch, stri
     public const string Header = "ccr-action";
 
     /// <summary>The length of <see cref="Proof"/> in bytes.</summary>
-    public const int ProofOctets = 16;
+    internal const int ProofOctets = 16;
 
     private const string Version = "01-";
     private const int TextMax = 2_048;
@@ -30,12 +30,12 @@ public sealed record RequestContext(AtomicActionId Action, BranchId Branch, stri
     /// <summary>
     /// Identifies the request, so that a duplicate is executed only once. Null if it is not numbered.
     /// </summary>
-    public RequestNumber? Request { get; init; }
+    internal RequestNumber? Request { get; init; }
 
     /// <summary>
     /// Proves that the sender got the branch from its manager. It is null if the caller or the Server uses release 0.1.
     /// </summary>
-    public UInt128? Proof { get; init; }
+    internal UInt128? Proof { get; init; }
 
     private protected override int Alternative => 5;
 

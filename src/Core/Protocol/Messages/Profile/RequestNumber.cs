@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using static Ccr.Protocol.Messages.ComponentTags;
 
@@ -8,8 +7,7 @@ namespace Ccr.Protocol.Messages;
 /// <param name="Caller">Drawn at random by each that sends requests in the action.</param>
 /// <param name="Number">Counted by the caller, from 1.</param>
 /// <param name="Answered">Up to here the caller waits for no answer any more: what is kept of these can go.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RequestNumber(long Caller, long Number, long Answered) : IBerValue
+internal sealed record RequestNumber(long Caller, long Number, long Answered) : IBerValue
 {
     /// <inheritdoc/>
     public void Write(BerWriter writer, int tag)

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -10,11 +9,10 @@ namespace Ccr.Protocol.Messages;
 /// <param name="Node">The node it is at.</param>
 /// <param name="Begun">Where it was begun, or null.</param>
 /// <param name="Refused">Why it was not begun, or null: exactly one of the two is there.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ServerPlace(string Server, NodeName Node, BegunAt? Begun, Refusal? Refused) : IBerValue
 {
     /// <inheritdoc/>
-    public void Write(BerWriter writer, int tag)
+    void IBerValue.Write(BerWriter writer, int tag)
     {
         int mark = writer.Begin(tag);
         writer.WriteServerName(C0, Server);
@@ -37,14 +35,13 @@ public sealed record ServerPlace(string Server, NodeName Node, BegunAt? Begun, R
 /// <summary>
 /// A branch that a Server has begun: requests to it carry the incarnation (SEM-8) and go to one of the addresses.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record BegunAt(BranchId Branch, long Incarnation, IReadOnlyList<string> Addresses) : IBerValue
 {
     /// <inheritdoc cref="BegunAt"/>
     public IReadOnlyList<string> Addresses { get; init => field = ValueList.Of(value); } = ValueList.Of(Addresses);
 
     /// <inheritdoc/>
-    public void Write(BerWriter writer, int tag)
+    void IBerValue.Write(BerWriter writer, int tag)
     {
         int mark = writer.Begin(tag);
         writer.WriteBranch(C0, Branch);

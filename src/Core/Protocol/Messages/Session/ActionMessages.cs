@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -6,8 +5,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>Which actions are there? One alone with its branches, only those held, at most so many.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record AskActions(long Reference, AtomicActionId? Action, bool Held, int Limit)
+internal sealed record AskActions(long Reference, AtomicActionId? Action, bool Held, int Limit)
     : SessionMessage, IReferenceMessage
 {
     private protected override int Alternative => 34;
@@ -26,8 +24,7 @@ public sealed record AskActions(long Reference, AtomicActionId? Action, bool Hel
 }
 
 /// <summary>Answers <see cref="AskActions"/>; total counts those beyond the limit too.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Actions(long Reference, long Total, IReadOnlyList<ActionStatus> Items)
+internal sealed record Actions(long Reference, long Total, IReadOnlyList<ActionStatus> Items)
     : SessionMessage, IReferenceMessage
 {
     /// <inheritdoc cref="Actions"/>
@@ -54,8 +51,7 @@ public sealed record Actions(long Reference, long Total, IReadOnlyList<ActionSta
 }
 
 /// <summary>One atomic action as an operator sees it; no branch at the root.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ActionStatus(
+internal sealed record ActionStatus(
     AtomicActionId Action, BranchId? Branch, NodeName? Superior, string State, long AgeMs, Outcome Outcome,
     IReadOnlyList<BranchStatus> Branches, IReadOnlyList<Damage> Damages, string Note)
     : IBerValue
@@ -96,8 +92,7 @@ public sealed record ActionStatus(
 }
 
 /// <summary>One branch below: to "node osaka" or "server tokyo.files".</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BranchStatus(BranchId Branch, string To, string State) : IBerValue
+internal sealed record BranchStatus(BranchId Branch, string To, string State) : IBerValue
 {
     /// <inheritdoc/>
     public void Write(BerWriter writer, int tag)
@@ -119,8 +114,7 @@ public sealed record BranchStatus(BranchId Branch, string To, string State) : IB
 }
 
 /// <summary>Asks for the sequence chart of an action, from all nodes.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record AskTrace(long Reference, AtomicActionId Action)
+internal sealed record AskTrace(long Reference, AtomicActionId Action)
     : SessionMessage, IActionMessage, IReferenceMessage
 {
     private protected override int Alternative => 36;
@@ -135,8 +129,7 @@ public sealed record AskTrace(long Reference, AtomicActionId Action)
 }
 
 /// <summary>Answers <see cref="AskTrace"/>; missing: the nodes that did not answer.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Trace(long Reference, IReadOnlyList<TraceEvent> Events, IReadOnlyList<NodeName> Missing)
+internal sealed record Trace(long Reference, IReadOnlyList<TraceEvent> Events, IReadOnlyList<NodeName> Missing)
     : SessionMessage, IReferenceMessage
 {
     /// <inheritdoc cref="Trace"/>

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -9,8 +8,7 @@ namespace Ccr.Protocol.Messages;
 /// <param name="Reference">The asker's number.</param>
 /// <param name="Count">How many, 1 to <see cref="Limits.LeasedActionsMax"/>.</param>
 /// <param name="Lowest">Counters below it, leased before, are not used by this session any more.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LeaseActions(long Reference, int Count, long Lowest) : SessionMessage, IReferenceMessage
+internal sealed record LeaseActions(long Reference, int Count, long Lowest) : SessionMessage, IReferenceMessage
 {
     /// <summary>Reserved, so that <see cref="Kept"/> keeps its tag. The manager ignores it.</summary>
     public string? Deposit { get; init; }
@@ -49,8 +47,7 @@ public sealed record LeaseActions(long Reference, int Count, long Lowest) : Sess
 }
 
 /// <summary>Answers <see cref="LeaseActions"/>: suffixes are this epoch and the counters from first on.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Leased(long Reference, uint Epoch, long First, int Count) : SessionMessage, IReferenceMessage
+internal sealed record Leased(long Reference, uint Epoch, long First, int Count) : SessionMessage, IReferenceMessage
 {
     /// <summary>Reserved, so that no other field gets its tag. The manager never sets it.</summary>
     public bool HasDeposit { get; init; }
@@ -82,8 +79,7 @@ public sealed record Leased(long Reference, uint Epoch, long First, int Count) :
 /// <param name="Branch">The Server's own branch, when a Server enlists; null from a Client.</param>
 /// <param name="TimeoutMs">Rolled back when not closed by then; 0: the manager's default.</param>
 /// <param name="Branches">The branches, with what is known of the backends that will prepare them.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Enlist(
+internal sealed record Enlist(
     AtomicActionId Action, BranchId? Branch, int TimeoutMs, IReadOnlyList<ApplicationBranch> Branches)
     : SessionMessage, IActionMessage
 {
@@ -110,8 +106,7 @@ public sealed record Enlist(
 /// These branches are prepared, as the database said; sent before TransClose or Ready, not answered. What was
 /// enlisted and is not named by then is over.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Prepared(AtomicActionId Action, BranchId? Branch, IReadOnlyList<ApplicationBranch> Branches)
+internal sealed record Prepared(AtomicActionId Action, BranchId? Branch, IReadOnlyList<ApplicationBranch> Branches)
     : SessionMessage, IActionMessage
 {
     /// <inheritdoc cref="Prepared"/>
@@ -135,8 +130,7 @@ public sealed record Prepared(AtomicActionId Action, BranchId? Branch, IReadOnly
 /// <param name="Server">The database's name: a Server of this node.</param>
 /// <param name="Branch">Chosen by the session, unique in the action; its initiator is this node.</param>
 /// <param name="Note">What ends it when its owner cannot: "pid=4711;xid=815".</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ApplicationBranch(string Server, BranchId Branch, string Note) : IBerValue
+internal sealed record ApplicationBranch(string Server, BranchId Branch, string Note) : IBerValue
 {
     /// <inheritdoc/>
     public void Write(BerWriter writer, int tag)

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -9,8 +8,7 @@ namespace Ccr.Protocol.Messages;
 /// The Client is preparing its own branches, so other nodes can vote meanwhile. The manager does not respond, and
 /// decides nothing before <see cref="TransClose"/> (SEM-9).
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record AskVotes(AtomicActionId Action) : SessionMessage, IActionMessage
+internal sealed record AskVotes(AtomicActionId Action) : SessionMessage, IActionMessage
 {
     private protected override int Alternative => 60;
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -6,8 +5,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>An order to, or an answer of, a Server about one branch.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record BranchMessage(string Server, AtomicActionId Action, BranchId Branch)
+internal abstract record BranchMessage(string Server, AtomicActionId Action, BranchId Branch)
     : SessionMessage, IActionMessage
 {
     private protected override void WriteFields(BerWriter writer)

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -6,8 +5,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>Manager to Server: begin the branch.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Begin(string Server, AtomicActionId Action, BranchId Branch)
+internal sealed record Begin(string Server, AtomicActionId Action, BranchId Branch)
     : BranchMessage(Server, Action, Branch)
 {
     private protected override int Alternative => 17;
@@ -17,8 +15,7 @@ public sealed record Begin(string Server, AtomicActionId Action, BranchId Branch
 }
 
 /// <summary>Server to manager: the branch is begun.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Begun(string Server, AtomicActionId Action, BranchId Branch)
+internal sealed record Begun(string Server, AtomicActionId Action, BranchId Branch)
     : BranchMessage(Server, Action, Branch)
 {
     private protected override int Alternative => 18;
@@ -28,8 +25,7 @@ public sealed record Begun(string Server, AtomicActionId Action, BranchId Branch
 }
 
 /// <summary>Manager to Server: can the branch be committed?</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Prepare(string Server, AtomicActionId Action, BranchId Branch)
+internal sealed record Prepare(string Server, AtomicActionId Action, BranchId Branch)
     : BranchMessage(Server, Action, Branch)
 {
     private protected override int Alternative => 19;
@@ -39,8 +35,7 @@ public sealed record Prepare(string Server, AtomicActionId Action, BranchId Bran
 }
 
 /// <summary>Server to manager: it can, whatever happens.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Ready(string Server, AtomicActionId Action, BranchId Branch)
+internal sealed record Ready(string Server, AtomicActionId Action, BranchId Branch)
     : BranchMessage(Server, Action, Branch)
 {
     private protected override int Alternative => 20;
@@ -50,8 +45,7 @@ public sealed record Ready(string Server, AtomicActionId Action, BranchId Branch
 }
 
 /// <summary>Server to manager: the branch changed nothing and is over.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record NoChange(string Server, AtomicActionId Action, BranchId Branch)
+internal sealed record NoChange(string Server, AtomicActionId Action, BranchId Branch)
     : BranchMessage(Server, Action, Branch)
 {
     private protected override int Alternative => 21;
@@ -61,8 +55,7 @@ public sealed record NoChange(string Server, AtomicActionId Action, BranchId Bra
 }
 
 /// <summary>Server to manager: answers Begin or Prepare, or unasked before Ready.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BranchRefused(string Server, AtomicActionId Action, BranchId Branch, Refusal Refusal)
+internal sealed record BranchRefused(string Server, AtomicActionId Action, BranchId Branch, Refusal Refusal)
     : BranchMessage(Server, Action, Branch)
 {
     private protected override int Alternative => 22;
@@ -82,8 +75,7 @@ public sealed record BranchRefused(string Server, AtomicActionId Action, BranchI
 /// <param name="Action">The action.</param>
 /// <param name="Branch">The branch.</param>
 /// <param name="Note">Of an application branch: what its owner said of it, for the database's Server.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Commit(string Server, AtomicActionId Action, BranchId Branch, string? Note = null)
+internal sealed record Commit(string Server, AtomicActionId Action, BranchId Branch, string? Note = null)
     : BranchMessage(Server, Action, Branch)
 {
     private protected override int Alternative => 23;
@@ -99,8 +91,7 @@ public sealed record Commit(string Server, AtomicActionId Action, BranchId Branc
 }
 
 /// <summary>Manager to Server: decide alone, and keep the outcome until <see cref="ForgetBranch"/> (SEM-5).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record CommitOnePhase(string Server, AtomicActionId Action, BranchId Branch)
+internal sealed record CommitOnePhase(string Server, AtomicActionId Action, BranchId Branch)
     : BranchMessage(Server, Action, Branch)
 {
     private protected override int Alternative => 24;
@@ -114,8 +105,7 @@ public sealed record CommitOnePhase(string Server, AtomicActionId Action, Branch
 /// <param name="Action">The action.</param>
 /// <param name="Branch">The branch.</param>
 /// <param name="Note">Of an application branch: what its owner said of it, for the database's Server.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RollbackBranch(string Server, AtomicActionId Action, BranchId Branch, string? Note = null)
+internal sealed record RollbackBranch(string Server, AtomicActionId Action, BranchId Branch, string? Note = null)
     : BranchMessage(Server, Action, Branch)
 {
     private protected override int Alternative => 25;
@@ -133,8 +123,7 @@ public sealed record RollbackBranch(string Server, AtomicActionId Action, Branch
 /// <summary>
 /// Server to manager: answers commit, commit-one-phase and rollback; the text is empty unless mix or hazard.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Done(string Server, AtomicActionId Action, BranchId Branch, DoneOutcome Outcome, string Text)
+internal sealed record Done(string Server, AtomicActionId Action, BranchId Branch, DoneOutcome Outcome, string Text)
     : BranchMessage(Server, Action, Branch)
 {
     private protected override int Alternative => 26;
@@ -152,8 +141,7 @@ public sealed record Done(string Server, AtomicActionId Action, BranchId Branch,
 }
 
 /// <summary>Manager to Server: the outcome of a one-phase branch is noted.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ForgetBranch(string Server, AtomicActionId Action, BranchId Branch)
+internal sealed record ForgetBranch(string Server, AtomicActionId Action, BranchId Branch)
     : BranchMessage(Server, Action, Branch)
 {
     private protected override int Alternative => 27;
@@ -163,8 +151,7 @@ public sealed record ForgetBranch(string Server, AtomicActionId Action, BranchId
 }
 
 /// <summary>Manager to Server, answers found: keep holding the branch (SEM-3).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record NotMine(string Server, AtomicActionId Action, BranchId Branch)
+internal sealed record NotMine(string Server, AtomicActionId Action, BranchId Branch)
     : BranchMessage(Server, Action, Branch)
 {
     private protected override int Alternative => 28;

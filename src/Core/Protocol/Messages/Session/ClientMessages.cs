@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -6,8 +5,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>A Client opens an atomic action and names its Servers; timeout 0: the manager's default.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TransOpen(long Reference, IReadOnlyList<string> Servers, int TimeoutMs)
+internal sealed record TransOpen(long Reference, IReadOnlyList<string> Servers, int TimeoutMs)
     : SessionMessage, IReferenceMessage
 {
     /// <inheritdoc cref="TransOpen"/>
@@ -27,8 +25,7 @@ public sealed record TransOpen(long Reference, IReadOnlyList<string> Servers, in
 }
 
 /// <summary>The atomic action is open: its identifier, and where each Server began.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TransOpenAck(long Reference, AtomicActionId Action, IReadOnlyList<ServerPlace> Places)
+internal sealed record TransOpenAck(long Reference, AtomicActionId Action, IReadOnlyList<ServerPlace> Places)
     : SessionMessage, IActionMessage, IReferenceMessage
 {
     /// <inheritdoc cref="TransOpenAck"/>
@@ -50,8 +47,7 @@ public sealed record TransOpenAck(long Reference, AtomicActionId Action, IReadOn
 /// <summary>
 /// Extends the action to one more Server; the branch is the asking Server's own, null from a Client.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TransOpenSub(long Reference, AtomicActionId Action, BranchId? Branch, string Server)
+internal sealed record TransOpenSub(long Reference, AtomicActionId Action, BranchId? Branch, string Server)
     : SessionMessage, IActionMessage, IReferenceMessage
 {
     private protected override int Alternative => 5;
@@ -69,8 +65,7 @@ public sealed record TransOpenSub(long Reference, AtomicActionId Action, BranchI
 }
 
 /// <summary>Answers <see cref="TransOpenSub"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TransOpenSubAck(long Reference, AtomicActionId Action, ServerPlace Place)
+internal sealed record TransOpenSubAck(long Reference, AtomicActionId Action, ServerPlace Place)
     : SessionMessage, IActionMessage, IReferenceMessage
 {
     private protected override int Alternative => 6;
@@ -87,8 +82,7 @@ public sealed record TransOpenSubAck(long Reference, AtomicActionId Action, Serv
 }
 
 /// <summary>Asks for commitment (SEM-1, SEM-2).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TransClose(long Reference, AtomicActionId Action, CloseAnswer Answer)
+internal sealed record TransClose(long Reference, AtomicActionId Action, CloseAnswer Answer)
     : SessionMessage, IActionMessage, IReferenceMessage
 {
     /// <summary>A node's <see cref="VisibleData"/> counts as its confirmation (SEM-2).</summary>
@@ -120,8 +114,7 @@ public sealed record TransClose(long Reference, AtomicActionId Action, CloseAnsw
 }
 
 /// <summary>The action is committed.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record DoneCommit(long Reference, AtomicActionId Action, IReadOnlyList<Damage> Damages)
+internal sealed record DoneCommit(long Reference, AtomicActionId Action, IReadOnlyList<Damage> Damages)
     : SessionMessage, IActionMessage, IReferenceMessage
 {
     /// <inheritdoc cref="DoneCommit"/>
@@ -148,8 +141,7 @@ public sealed record DoneCommit(long Reference, AtomicActionId Action, IReadOnly
 }
 
 /// <summary>Asks for rollback.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TransRollback(long Reference, AtomicActionId Action)
+internal sealed record TransRollback(long Reference, AtomicActionId Action)
     : SessionMessage, IActionMessage, IReferenceMessage
 {
     /// <summary>The error that the Client had met before, or null. Only the list of rollbacks shows it.</summary>
@@ -171,8 +163,7 @@ public sealed record TransRollback(long Reference, AtomicActionId Action)
 }
 
 /// <summary>The action is rolled back, asked for (the reference) or not (0).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RolledBack(long Reference, AtomicActionId Action, Refusal Refusal, IReadOnlyList<Damage> Damages)
+internal sealed record RolledBack(long Reference, AtomicActionId Action, Refusal Refusal, IReadOnlyList<Damage> Damages)
     : SessionMessage, IActionMessage, IReferenceMessage
 {
     /// <inheritdoc cref="RolledBack"/>
@@ -200,8 +191,7 @@ public sealed record RolledBack(long Reference, AtomicActionId Action, Refusal R
 /// The asker does not know whether the manager was ever asked to commit it: without a record a database may have
 /// committed it alone (SEM-5), and the answer is "forgotten", not "rolled back".
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record AskOutcome(long Reference, AtomicActionId Action, bool FromOutside = false)
+internal sealed record AskOutcome(long Reference, AtomicActionId Action, bool FromOutside = false)
     : SessionMessage, IActionMessage, IReferenceMessage
 {
     private protected override int Alternative => 11;
@@ -230,7 +220,6 @@ public sealed record AskOutcome(long Reference, AtomicActionId Action, bool From
 }
 
 /// <summary>Answers <see cref="AskOutcome"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record OutcomeIs(long Reference, AtomicActionId Action, Outcome Outcome, IReadOnlyList<Damage> Damages)
     : SessionMessage, IActionMessage, IReferenceMessage
 {
@@ -260,8 +249,7 @@ public sealed record OutcomeIs(long Reference, AtomicActionId Action, Outcome Ou
 }
 
 /// <summary>The outcomes have arrived; they may be forgotten (SEM-1).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Acknowledge(IReadOnlyList<AtomicActionId> Actions) : SessionMessage
+internal sealed record Acknowledge(IReadOnlyList<AtomicActionId> Actions) : SessionMessage
 {
     /// <inheritdoc cref="Acknowledge"/>
     public IReadOnlyList<AtomicActionId> Actions { get; init => field = ValueList.Of(value); }

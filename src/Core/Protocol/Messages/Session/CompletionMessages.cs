@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -6,8 +5,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>Waits, for a limited time, until these transactions have ended at their roots.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record AskCompletion(long Reference, IReadOnlyList<AtomicActionId> Actions, int WaitMs)
+internal sealed record AskCompletion(long Reference, IReadOnlyList<AtomicActionId> Actions, int WaitMs)
     : SessionMessage, IReferenceMessage
 {
     /// <inheritdoc cref="AskCompletion"/>
@@ -27,8 +25,7 @@ public sealed record AskCompletion(long Reference, IReadOnlyList<AtomicActionId>
 }
 
 /// <summary>The response to <see cref="AskCompletion"/>, with the transactions that have ended.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Completions(long Reference, IReadOnlyList<Completion> Items) : SessionMessage, IReferenceMessage
+internal sealed record Completions(long Reference, IReadOnlyList<Completion> Items) : SessionMessage, IReferenceMessage
 {
     /// <inheritdoc cref="Completions"/>
     public IReadOnlyList<Completion> Items { get; init => field = ValueList.Of(value); } = ValueList.Of(Items);

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -14,8 +13,7 @@ namespace Ccr.Protocol.Messages;
 /// <param name="Connection">The driver's connection string.</param>
 /// <param name="Driver">Empty: the manager's own driver; else "TYPE, ASSEMBLY" of a DbProviderFactory.</param>
 /// <param name="Path">Empty, or the file of that assembly.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RegisterDatabase(
+internal sealed record RegisterDatabase(
     long Reference, string Name, string Kind, string Connection, string Driver, string Path)
     : SessionMessage, IReferenceMessage
 {
@@ -49,8 +47,7 @@ public sealed record RegisterDatabase(
 }
 
 /// <summary>Which prepared branches stand in the databases of this node? One database, or all.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record AskOrphans(long Reference, string? Database) : SessionMessage, IReferenceMessage
+internal sealed record AskOrphans(long Reference, string? Database) : SessionMessage, IReferenceMessage
 {
     private protected override int Alternative => 47;
 
@@ -67,8 +64,7 @@ public sealed record AskOrphans(long Reference, string? Database) : SessionMessa
 /// <summary>
 /// Answers <see cref="AskOrphans"/>; the notes say which databases could not be looked into, and why.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Orphans(long Reference, IReadOnlyList<Orphan> Items, IReadOnlyList<string> Notes)
+internal sealed record Orphans(long Reference, IReadOnlyList<Orphan> Items, IReadOnlyList<string> Notes)
     : SessionMessage, IReferenceMessage
 {
     /// <inheritdoc cref="Orphans"/>
@@ -116,8 +112,7 @@ public sealed record Orphans(long Reference, IReadOnlyList<Orphan> Items, IReadO
 /// <param name="Locks">Held by it; -1: unknown.</param>
 /// <param name="Blocked">Sessions that wait for it; -1: unknown.</param>
 /// <param name="Verdict">"live", "commit", "roll back", "foreign", or a sentence.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Orphan(
+internal sealed record Orphan(
     string Database, string Name, string Owner, AtomicActionId? Action, BranchId? Branch, string Manager,
     long AgeMs, long Locks, long Blocked, string Verdict)
     : IBerValue
@@ -159,8 +154,7 @@ public sealed record Orphan(
 }
 
 /// <summary>An operator ends one prepared branch: as the log says, or by hand, which is recorded.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ResolveOrphan(
+internal sealed record ResolveOrphan(
     long Reference, string Database, string Name, OrphanDecision Decision, string Operator)
     : SessionMessage, IReferenceMessage
 {
@@ -181,8 +175,7 @@ public sealed record ResolveOrphan(
 }
 
 /// <summary>Scan the databases of this node now; answered when that is done.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ScanDatabases(long Reference) : SessionMessage, IReferenceMessage
+internal sealed record ScanDatabases(long Reference) : SessionMessage, IReferenceMessage
 {
     /// <summary>Not null: only check that this database can be scanned. Older managers scan all.</summary>
     public string? Database { get; init; }

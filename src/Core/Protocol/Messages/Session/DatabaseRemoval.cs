@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Ccr.Protocol.Messages;
 
 /// <summary>When a database may be taken out of its node.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum DatabaseRemoval
+internal enum DatabaseRemoval
 {
     /// <summary>Only when it can be seen that nothing of the node is prepared there.</summary>
     WhenClean = 0,

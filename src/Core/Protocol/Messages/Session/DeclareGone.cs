@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -6,8 +5,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>An operator says that a Server of this node, or another node, is lost for good (SEM-4).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record DeclareGone(long Reference, string Name, bool IsNode, string Operator)
+internal sealed record DeclareGone(long Reference, string Name, bool IsNode, string Operator)
     : SessionMessage, IReferenceMessage
 {
     private protected override int Alternative => 67;

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Ccr.Protocol.Messages;
 
 /// <summary>What a session's opener is.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SessionRole
+internal enum SessionRole
 {
     /// <summary>An application, which opens and closes atomic actions.</summary>
     Client = 0,
@@ -47,7 +44,6 @@ public enum FoundState
 }
 
 /// <summary>How a Server finished its branch.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum DoneOutcome
 {
     /// <summary>Committed.</summary>
@@ -67,8 +63,7 @@ public enum DoneOutcome
 }
 
 /// <summary>A heuristic decision.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum Decision
+internal enum Decision
 {
     /// <summary>Commit.</summary>
     Commit = 0,
@@ -78,8 +73,7 @@ public enum Decision
 }
 
 /// <summary>What an operator wants done with a prepared branch of a database.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum OrphanDecision
+internal enum OrphanDecision
 {
     /// <summary>What the log says.</summary>
     AsLogged = 0,

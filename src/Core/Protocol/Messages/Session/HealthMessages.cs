@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using static Ccr.Protocol.Messages.ComponentTags;
 
 namespace Ccr.Protocol.Messages;
 
 /// <summary>How serious a problem is. The numbers are the exit codes of monitoring plugins.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum HealthLevel
+internal enum HealthLevel
 {
     /// <summary>Nothing is wrong.</summary>
     Ok = 0,
@@ -24,8 +22,7 @@ public enum HealthLevel
 /// <summary>
 /// Requests a health report. An operator sends it to a manager, or a manager to a Server that has offered to respond.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record AskHealth(long Reference) : SessionMessage, IReferenceMessage
+internal sealed record AskHealth(long Reference) : SessionMessage, IReferenceMessage
 {
     /// <summary>The manager adds the reports of the other nodes. It needs <see cref="Welcome.ReportsOpen"/>.</summary>
     public bool AllNodes { get; init; }
@@ -45,8 +42,7 @@ public sealed record AskHealth(long Reference) : SessionMessage, IReferenceMessa
 /// <summary>
 /// The response to <see cref="AskHealth"/>. With reference 0, a Server announces that it stops on purpose.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record NodeHealth(
+internal sealed record NodeHealth(
     long Reference, string Node, IReadOnlyList<HealthProblem> Problems, IReadOnlyList<HealthReading> Readings)
     : SessionMessage, IReferenceMessage
 {
@@ -84,8 +80,7 @@ public sealed record NodeHealth(
 /// </param>
 /// <param name="Cause">What is wrong and why, for people.</param>
 /// <param name="Command">The first command to run; empty if there is none.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record HealthProblem(string Kind, HealthLevel Level, string Subject, string Cause, string Command)
+internal sealed record HealthProblem(string Kind, HealthLevel Level, string Subject, string Cause, string Command)
     : IBerValue
 {
     /// <summary>
@@ -131,8 +126,7 @@ public sealed record HealthProblem(string Kind, HealthLevel Level, string Subjec
 }
 
 /// <summary>A measured value, such as the free bytes of a directory.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record HealthReading(string Name, string Subject, long Value) : IBerValue
+internal sealed record HealthReading(string Name, string Subject, long Value) : IBerValue
 {
     /// <inheritdoc/>
     public void Write(BerWriter writer, int tag)

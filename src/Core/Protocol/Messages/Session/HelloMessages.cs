@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -6,8 +5,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>The first frame of a session. The address is the Location Server's, for its peers.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Hello(int Version, SessionRole Role, string Program, string? Address) : SessionMessage
+internal sealed record Hello(int Version, SessionRole Role, string Program, string? Address) : SessionMessage
 {
     /// <summary>The last start of the manager's log that a Server has served; null: none, or it keeps none.</summary>
     public ManagerIdentity? Known { get; init; }
@@ -52,8 +50,7 @@ public sealed record Hello(int Version, SessionRole Role, string Program, string
 }
 
 /// <summary>The manager's answer to <see cref="Hello"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Welcome(int Version, ManagerIdentity Identity) : SessionMessage
+internal sealed record Welcome(int Version, ManagerIdentity Identity) : SessionMessage
 {
     /// <summary>It knows <see cref="AskHealth"/> and the maintenance messages. False up to release 0.2.0.</summary>
     public bool ReportsHealth { get; init; }
@@ -95,8 +92,7 @@ public sealed record Welcome(int Version, ManagerIdentity Identity) : SessionMes
 }
 
 /// <summary>A request that cannot be served; reference 0: the session as a whole.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RequestRefused(long Reference, Refusal Refusal) : SessionMessage, IReferenceMessage
+internal sealed record RequestRefused(long Reference, Refusal Refusal) : SessionMessage, IReferenceMessage
 {
     private protected override int Alternative => 2;
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using static Ccr.Protocol.Messages.ComponentTags;
 
@@ -8,8 +7,7 @@ namespace Ccr.Protocol.Messages;
 /// The next part of the last list that this session was given, which said that there is more. The answer is of the
 /// kind of that list.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record AskRest(long Reference) : SessionMessage, IReferenceMessage
+internal sealed record AskRest(long Reference) : SessionMessage, IReferenceMessage
 {
     private protected override int Alternative => 51;
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -6,8 +5,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>Manager to Location Server: where is this Server? Fresh: do not answer from a cache.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Locate(long Reference, string Server, bool Fresh) : SessionMessage, IReferenceMessage
+internal sealed record Locate(long Reference, string Server, bool Fresh) : SessionMessage, IReferenceMessage
 {
     private protected override int Alternative => 29;
 
@@ -27,8 +25,7 @@ public sealed record Locate(long Reference, string Server, bool Fresh) : Session
 /// <param name="Server">The Server's name.</param>
 /// <param name="Found">Where it is, or null.</param>
 /// <param name="Refused">Why it was not found, or null: exactly one of the two is there.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Located(long Reference, string Server, LocatedAt? Found, Refusal? Refused)
+internal sealed record Located(long Reference, string Server, LocatedAt? Found, Refusal? Refused)
     : SessionMessage, IReferenceMessage
 {
     private protected override int Alternative => 30;
@@ -50,8 +47,7 @@ public sealed record Located(long Reference, string Server, LocatedAt? Found, Re
 }
 
 /// <summary>Where a Server is.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LocatedAt(NodeName Node, string Kind, long Incarnation, IReadOnlyList<string> Addresses)
+internal sealed record LocatedAt(NodeName Node, string Kind, long Incarnation, IReadOnlyList<string> Addresses)
     : IBerValue
 {
     /// <inheritdoc cref="LocatedAt"/>
@@ -78,8 +74,7 @@ public sealed record LocatedAt(NodeName Node, string Kind, long Incarnation, IRe
 }
 
 /// <summary>Manager to Location Server, whenever they change: the nodes that are known.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Peers(IReadOnlyList<Announcement> Nodes) : SessionMessage
+internal sealed record Peers(IReadOnlyList<Announcement> Nodes) : SessionMessage
 {
     /// <inheritdoc cref="Peers"/>
     public IReadOnlyList<Announcement> Nodes { get; init => field = ValueList.Of(value); } = ValueList.Of(Nodes);

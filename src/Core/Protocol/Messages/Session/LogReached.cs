@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using static Ccr.Protocol.Messages.ComponentTags;
 
@@ -8,8 +7,7 @@ namespace Ccr.Protocol.Messages;
 /// The manager's log is forced up to this record. A Server that asked for it (<see cref="Hello.Follows"/>) hears it
 /// before any order that relies on the record, and would know an old copy of the log by it.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LogReached(long Position) : SessionMessage
+internal sealed record LogReached(long Position) : SessionMessage
 {
     private protected override int Alternative => 53;
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -9,8 +8,7 @@ namespace Ccr.Protocol.Messages;
 /// An operator makes a node reject new transactions, or accept them again. The manager forwards the message, with
 /// reference 0, to Clients that have requested that.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record DrainNode(long Reference, bool Drains, string Operator) : SessionMessage, IReferenceMessage
+internal sealed record DrainNode(long Reference, bool Drains, string Operator) : SessionMessage, IReferenceMessage
 {
     private protected override int Alternative => 56;
 
@@ -26,8 +24,7 @@ public sealed record DrainNode(long Reference, bool Drains, string Operator) : S
 }
 
 /// <summary>An operator makes a node forget a peer that will not come back.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RetirePeer(long Reference, NodeName Node, string Operator) : SessionMessage, IReferenceMessage
+internal sealed record RetirePeer(long Reference, NodeName Node, string Operator) : SessionMessage, IReferenceMessage
 {
     private protected override int Alternative => 57;
 

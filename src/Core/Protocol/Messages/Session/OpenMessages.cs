@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -9,8 +8,7 @@ namespace Ccr.Protocol.Messages;
 /// <param name="Reference">The request's number.</param>
 /// <param name="Node">The peer that the manager is to ask. Null for the receiver itself.</param>
 /// <param name="Actions">The transactions. If there is none, a Server reports the locks that others failed on.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record AskOpen(long Reference, NodeName? Node, IReadOnlyList<AtomicActionId> Actions)
+internal sealed record AskOpen(long Reference, NodeName? Node, IReadOnlyList<AtomicActionId> Actions)
     : SessionMessage, IReferenceMessage
 {
     /// <inheritdoc cref="AskOpen"/>
@@ -30,8 +28,7 @@ public sealed record AskOpen(long Reference, NodeName? Node, IReadOnlyList<Atomi
 }
 
 /// <summary>The response to <see cref="AskOpen"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record OpenReport(long Reference, OpenView View) : SessionMessage, IReferenceMessage
+internal sealed record OpenReport(long Reference, OpenView View) : SessionMessage, IReferenceMessage
 {
     private protected override int Alternative => 63;
 
@@ -45,8 +42,7 @@ public sealed record OpenReport(long Reference, OpenView View) : SessionMessage,
 }
 
 /// <summary>An operator's order to roll back a transaction that has not voted at this node.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RollBackOpen(long Reference, AtomicActionId Action, string Operator)
+internal sealed record RollBackOpen(long Reference, AtomicActionId Action, string Operator)
     : SessionMessage, IActionMessage, IReferenceMessage
 {
     private protected override int Alternative => 66;

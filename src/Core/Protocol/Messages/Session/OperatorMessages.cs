@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -6,8 +5,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>An operator takes a heuristic decision.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Resolve(
+internal sealed record Resolve(
     long Reference, AtomicActionId Action, BranchId? Branch, Decision Decision, string Operator)
     : SessionMessage, IActionMessage, IReferenceMessage
 {
@@ -28,8 +26,7 @@ public sealed record Resolve(
 }
 
 /// <summary>An operator has dealt with the damage of an action (SEM-4).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ForgetDamage(long Reference, AtomicActionId Action, string Operator)
+internal sealed record ForgetDamage(long Reference, AtomicActionId Action, string Operator)
     : SessionMessage, IActionMessage, IReferenceMessage
 {
     private protected override int Alternative => 39;
@@ -46,8 +43,7 @@ public sealed record ForgetDamage(long Reference, AtomicActionId Action, string 
 }
 
 /// <summary>An operator accepts a known name on another log (SEM-6).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ResetNode(long Reference, NodeName Node, string Operator) : SessionMessage, IReferenceMessage
+internal sealed record ResetNode(long Reference, NodeName Node, string Operator) : SessionMessage, IReferenceMessage
 {
     private protected override int Alternative => 40;
 
@@ -63,8 +59,7 @@ public sealed record ResetNode(long Reference, NodeName Node, string Operator) :
 }
 
 /// <summary>The operator's order is carried out.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Accomplished(long Reference, string Text) : SessionMessage, IReferenceMessage
+internal sealed record Accomplished(long Reference, string Text) : SessionMessage, IReferenceMessage
 {
     private protected override int Alternative => 41;
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -9,8 +8,7 @@ namespace Ccr.Protocol.Messages;
 /// Ends the wait between two tries of recovery: of one action, or of all. It asks for nothing that would not come by
 /// itself, later.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RecoverNow(long Reference, AtomicActionId? Action) : SessionMessage, IReferenceMessage
+internal sealed record RecoverNow(long Reference, AtomicActionId? Action) : SessionMessage, IReferenceMessage
 {
     private protected override int Alternative => 52;
 

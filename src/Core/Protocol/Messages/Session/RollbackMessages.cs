@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -6,8 +5,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>An operator requests a manager's recent rollbacks.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record AskRollbacks(long Reference) : SessionMessage, IReferenceMessage
+internal sealed record AskRollbacks(long Reference) : SessionMessage, IReferenceMessage
 {
     private protected override int Alternative => 64;
 
@@ -17,8 +15,7 @@ public sealed record AskRollbacks(long Reference) : SessionMessage, IReferenceMe
 }
 
 /// <summary>The response to <see cref="AskRollbacks"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Rollbacks(long Reference, IReadOnlyList<RollbackGroup> Groups) : SessionMessage, IReferenceMessage
+internal sealed record Rollbacks(long Reference, IReadOnlyList<RollbackGroup> Groups) : SessionMessage, IReferenceMessage
 {
     /// <summary>The group with the latest rollback comes first.</summary>
     public IReadOnlyList<RollbackGroup> Groups { get; init => field = ValueList.Of(value); } = ValueList.Of(Groups);
@@ -41,8 +38,7 @@ public sealed record Rollbacks(long Reference, IReadOnlyList<RollbackGroup> Grou
 /// <param name="FirstAgoMs">The time since the first.</param>
 /// <param name="LastAgoMs">The time since the latest.</param>
 /// <param name="Last">The latest.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RollbackGroup(Refusal Why, long Count, long FirstAgoMs, long LastAgoMs, AtomicActionId Last)
+internal sealed record RollbackGroup(Refusal Why, long Count, long FirstAgoMs, long LastAgoMs, AtomicActionId Last)
     : IBerValue
 {
     /// <inheritdoc/>

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -6,8 +5,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>A Server registers: its name, kind, incarnation (raised at each start, SEM-7) and addresses.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Register(
+internal sealed record Register(
     long Reference, string Server, string Kind, long Incarnation, IReadOnlyList<string> Addresses)
     : SessionMessage, IReferenceMessage
 {
@@ -31,8 +29,7 @@ public sealed record Register(
 }
 
 /// <summary>Answers <see cref="Register"/>: who the manager is.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Registered(long Reference, ManagerIdentity Identity) : SessionMessage, IReferenceMessage
+internal sealed record Registered(long Reference, ManagerIdentity Identity) : SessionMessage, IReferenceMessage
 {
     private protected override int Alternative => 15;
 
@@ -46,8 +43,7 @@ public sealed record Registered(long Reference, ManagerIdentity Identity) : Sess
 }
 
 /// <summary>What a starting Server finds prepared or decided, in parts (SEM-3).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Found(string Server, IReadOnlyList<FoundBranch> Branches, bool Last) : SessionMessage
+internal sealed record Found(string Server, IReadOnlyList<FoundBranch> Branches, bool Last) : SessionMessage
 {
     /// <inheritdoc cref="Found"/>
     public IReadOnlyList<FoundBranch> Branches { get; init => field = ValueList.Of(value); } = ValueList.Of(Branches);
@@ -78,7 +74,7 @@ public sealed record FoundBranch(AtomicActionId Action, BranchId Branch, Manager
     public string DamageText { get; init; } = "";
 
     /// <inheritdoc/>
-    public void Write(BerWriter writer, int tag)
+    void IBerValue.Write(BerWriter writer, int tag)
     {
         int mark = writer.Begin(tag);
         writer.WriteAction(C0, Action);

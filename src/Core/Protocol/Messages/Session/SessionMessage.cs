@@ -1,17 +1,17 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 
 namespace Ccr.Protocol.Messages;
 
 /// <summary>What is said on a manager's own socket (CCR-Session).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record SessionMessage : IBerMessage
 {
     /// <summary>The number of the alternative of the CHOICE that this is.</summary>
     private protected abstract int Alternative { get; }
 
     /// <inheritdoc/>
-    public void Write(BerWriter writer)
+    void IBerMessage.Write(BerWriter writer) => Write(writer);
+
+    internal void Write(BerWriter writer)
     {
         int mark = writer.Begin(BerTag.Context(Alternative));
         WriteFields(writer);
@@ -19,7 +19,7 @@ public abstract record SessionMessage : IBerMessage
     }
 
     /// <summary>Decodes a frame; null when it is none, and the status says why. Never throws.</summary>
-    public static SessionMessage? Decode(ReadOnlySpan<byte> frame, out BerStatus status) =>
+    internal static SessionMessage? Decode(ReadOnlySpan<byte> frame, out BerStatus status) =>
         ChoiceDecoder.Decode(frame, ReadFields, out status);
 
     private protected abstract void WriteFields(BerWriter writer);

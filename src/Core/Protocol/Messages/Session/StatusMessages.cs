@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -6,8 +5,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>An operator asks how the manager is.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record AskStatus(long Reference) : SessionMessage, IReferenceMessage
+internal sealed record AskStatus(long Reference) : SessionMessage, IReferenceMessage
 {
     private protected override int Alternative => 32;
 
@@ -20,8 +18,7 @@ public sealed record AskStatus(long Reference) : SessionMessage, IReferenceMessa
 }
 
 /// <summary>How the manager is.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Status(
+internal sealed record Status(
     long Reference, ManagerIdentity Identity, string Version, long UpMs, long Lanes, string Address,
     IReadOnlyList<Counter> Counters, IReadOnlyList<ServerStatus> Servers, IReadOnlyList<PeerStatus> Peers)
     : SessionMessage, IReferenceMessage
@@ -57,8 +54,7 @@ public sealed record Status(
 }
 
 /// <summary>One named count.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Counter(string Name, long Value) : IBerValue
+internal sealed record Counter(string Name, long Value) : IBerValue
 {
     /// <inheritdoc/>
     public void Write(BerWriter writer, int tag)
@@ -79,8 +75,7 @@ public sealed record Counter(string Name, long Value) : IBerValue
 }
 
 /// <summary>A Server that this manager knows.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ServerStatus(string Server, string Kind, long Incarnation, bool Connected) : IBerValue
+internal sealed record ServerStatus(string Server, string Kind, long Incarnation, bool Connected) : IBerValue
 {
     /// <inheritdoc/>
     public void Write(BerWriter writer, int tag)
@@ -104,8 +99,7 @@ public sealed record ServerStatus(string Server, string Kind, long Incarnation, 
 }
 
 /// <summary>A peer that this manager knows.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PeerStatus(ManagerIdentity Identity, string Address, string State) : IBerValue
+internal sealed record PeerStatus(ManagerIdentity Identity, string Address, string State) : IBerValue
 {
     /// <summary>The peer's release. Null if it is not connected, or does not report one.</summary>
     public string? Version { get; init; }

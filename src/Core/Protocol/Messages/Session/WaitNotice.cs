@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -6,8 +5,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>Carries a report between a manager and a Server's branch, or the Client if there is no branch.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record WaitNotice(AtomicActionId Action, BranchId? Branch, WaitReport Report) : SessionMessage
+internal sealed record WaitNotice(AtomicActionId Action, BranchId? Branch, WaitReport Report) : SessionMessage
 {
     private protected override int Alternative => 61;
 

@@ -1,18 +1,15 @@
-using System.ComponentModel;
 using Ccr.Protocol.Ber;
 
 namespace Ccr.Protocol.Messages;
 
 /// <summary>The Decode method of a family of messages.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public delegate IBerMessage? MessageDecoder(ReadOnlySpan<byte> frame, out BerStatus status);
+internal delegate IBerMessage? MessageDecoder(ReadOnlySpan<byte> frame, out BerStatus status);
 
 /// <summary>
 /// Checks a message before it is sent. A receiver closes the connection after a frame that it cannot decode, which ends
 /// every transaction on that connection. The check runs the receiver's decoder, so both sides have the same limits.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class MessageCheck
+internal static class MessageCheck
 {
     /// <summary>Returns null if the receiver can decode the message, or else a refusal that names the limit.</summary>
     public static Refusal? Of(IBerMessage message, MessageDecoder decode)

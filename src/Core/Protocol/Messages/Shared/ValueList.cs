@@ -1,5 +1,4 @@
 using System.Collections;
-using System.ComponentModel;
 using System.Runtime.CompilerServices;
 
 namespace Ccr.Protocol.Messages;
@@ -9,8 +8,7 @@ namespace Ccr.Protocol.Messages;
 /// Every list of a message is one: the records copy what they are given with <see cref="ValueList.Of{T}"/>.
 /// </summary>
 [CollectionBuilder(typeof(ValueList), nameof(ValueList.Create))]
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ValueList<T> : IReadOnlyList<T>, IEquatable<ValueList<T>>
+internal sealed class ValueList<T> : IReadOnlyList<T>, IEquatable<ValueList<T>>
 {
     /// <summary>The list without items.</summary>
     public static readonly ValueList<T> Empty = new([]);
@@ -45,8 +43,7 @@ public sealed class ValueList<T> : IReadOnlyList<T>, IEquatable<ValueList<T>>
 }
 
 /// <summary>Makes lists that compare by value.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ValueList
+internal static class ValueList
 {
     /// <summary>The items themselves when they are such a list already, else a copy of them.</summary>
     public static ValueList<T> Of<T>(IReadOnlyList<T>? items) => items switch

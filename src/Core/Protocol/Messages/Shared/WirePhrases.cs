@@ -1,13 +1,10 @@
-using System.ComponentModel;
-
 namespace Ccr.Protocol.Messages;
 
 /// <summary>
 /// Text that released programs compare with, although it travels in fields for people. It is part of the protocol, and
 /// must never be reworded (docs/WIRE.md). Do not add to it: new behavior gets a refusal code or a field.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class WirePhrases
+internal static class WirePhrases
 {
     /// <summary>In the refusal of a database registration: the manager does not know the kind.</summary>
     public const string UnknownKind = "is no kind of database";

@@ -35,17 +35,15 @@ internal sealed class ReleasedCheckpoint : IDisposable
     /// <summary>Restarts it, lets it count on, takes a checkpoint, and kills it.</summary>
     internal async Task RestartAsync(LoaderSetup setup) => Assert.Null(await FailureOfRestartAsync(setup));
 
-    /// <summary>The same. False where this machine has other libraries or another CPU, and ccrctl says so.</summary>
-    internal async Task<bool> RestartUnlessRefusedAsync(LoaderSetup setup)
+    /// <summary>The same, but it skips the test if ccrctl finds other libraries or another CPU here.</summary>
+    internal async Task RestartOrSkipAsync(LoaderSetup setup)
     {
-        if (await FailureOfRestartAsync(setup) is not { } said)
+        if (await FailureOfRestartAsync(setup) is { } said)
         {
-            return true;
+            Assert.Matches(
+                "was changed since the checkpoint|but the program has it mapped|CPU with .*this one lacks", said);
+            throw new MissingPrerequisiteException("the libraries and the CPU of the checkpoint", said);
         }
-
-        Assert.Matches(
-            "was changed since the checkpoint|but the program has it mapped|CPU with .*this one lacks", said);
-        return false;
     }
 
     public void Dispose() => NamedFiles.RemoveTree(_root);

@@ -6,7 +6,7 @@ namespace Ccr.Conformance.Messages;
 /// Which alternatives, items and optional components were met, against all that a type can have. So a test that
 /// draws values at random says by itself what it never drew.
 /// </summary>
-public sealed class Coverage
+internal sealed class Coverage
 {
     private readonly HashSet<string> _met = [];
     private readonly HashSet<string> _all = [];

@@ -5,7 +5,7 @@ using Ccr.Protocol.Messages;
 namespace Ccr.Conformance.Messages;
 
 /// <summary>One family of messages: its type in the modules, and its decoder in C#.</summary>
-public sealed class Family
+internal sealed class Family
 {
     private readonly Decoder _decoder;
 

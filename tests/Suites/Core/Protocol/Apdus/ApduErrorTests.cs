@@ -30,7 +30,7 @@ public sealed class ApduErrorTests
     [InlineData("AB0482020000", BerError.BadValue)]
     [InlineData("AE038001", BerError.Truncated)]
     [InlineData("AE028000", BerError.BadValue)]
-    public void What_is_wrong_is_named(string hex, BerError error)
+    internal void What_is_wrong_is_named(string hex, BerError error)
     {
         Apdu? apdu = Apdu.Decode(Convert.FromHexString(hex), out BerStatus status);
         Assert.Null(apdu);

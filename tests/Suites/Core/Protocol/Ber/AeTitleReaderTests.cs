@@ -41,7 +41,7 @@ public sealed class AeTitleReaderTests
     [InlineData("300C310A300806035504030C01FF", BerError.BadValue)] // no UTF-8
     [InlineData("300C310A30080603550403040161", BerError.BadValue)] // OCTET STRING
     [InlineData("300E310C300A06035504031301610500", BerError.UnexpectedElement)]
-    public void What_is_no_title_is_refused(string hex, BerError error)
+    internal void What_is_no_title_is_refused(string hex, BerError error)
     {
         BerStatus status = default;
         Assert.Null(new BerReader(Convert.FromHexString(hex), ref status).ReadAeTitle());

@@ -7,7 +7,7 @@ public sealed class BerDepthTests
     [Theory]
     [InlineData(Limits.BerDepthMax, BerError.None)]
     [InlineData(Limits.BerDepthMax + 1, BerError.TooDeep)]
-    public void Elements_inside_one_another_have_a_limit(int depth, BerError error)
+    internal void Elements_inside_one_another_have_a_limit(int depth, BerError error)
     {
         byte[] octets = [.. Enumerable.Repeat<byte[]>([0x30, 0x80], depth).SelectMany(x => x), .. new byte[2 * depth]];
         BerStatus status = default;

@@ -49,7 +49,7 @@ public sealed class BerReaderTests
     [InlineData("0489FFFFFFFFFFFFFFFFFF", BerError.TooLong)]
     [InlineData("04847FFFFFFF", BerError.Truncated)]
     [InlineData("9FFFFFFFFFFF", BerError.Truncated)]
-    public void Lengths_beyond_the_frame(string hex, BerError error) => Assert.Equal(error, ErrorOfSkip(hex));
+    internal void Lengths_beyond_the_frame(string hex, BerError error) => Assert.Equal(error, ErrorOfSkip(hex));
 
     [Theory]
     [InlineData("9F1F00", 31)]
@@ -116,7 +116,7 @@ public sealed class BerReaderTests
     [InlineData("2403020161", BerError.UnexpectedElement)] // a segment of another type
     [InlineData("2403040261", BerError.Truncated)] // a segment longer than its string
     [InlineData("24050480616100", BerError.BadLength)]
-    public void Segments_that_are_none(string hex, BerError error)
+    internal void Segments_that_are_none(string hex, BerError error)
     {
         BerStatus status = default;
         Assert.True(new BerReader(Convert.FromHexString(hex), ref status).ReadOctets(BerTag.OctetString).IsEmpty);

@@ -37,7 +37,7 @@ public sealed class ProtocolMachineTests
     [InlineData(SuperiorEvent.RecoverRcRetryLater, "x x x x x x x x x = x = DC", SuperiorAction.None)]
     [InlineData(SuperiorEvent.RecoverRcOther, "x x x x x x x x x x x x x", SuperiorAction.None)]
     [InlineData(SuperiorEvent.RecoveryLoss, "x x x x x x x x x x x x DC", SuperiorAction.None)]
-    public void TheSuperiorsRowIsThatOfTheStandard(SuperiorEvent happening, string row, SuperiorAction typical)
+    internal void TheSuperiorsRowIsThatOfTheStandard(SuperiorEvent happening, string row, SuperiorAction typical)
     {
         string[] states = SuperiorStates.Split(' ');
         string[] cells = row.Split(' ');
@@ -91,7 +91,7 @@ public sealed class ProtocolMachineTests
     [InlineData(SubordinateEvent.RecoverRcRetryLater, "x x x x x x x x x = = DU = =", SubordinateAction.None)]
     [InlineData(SubordinateEvent.RecoverRcOther, "x x x x x x x x x x x x x x", SubordinateAction.None)]
     [InlineData(SubordinateEvent.RecoveryLoss, "x x x x x x x x x x x DU UW x", SubordinateAction.None)]
-    public void TheSubordinatesRowIsThatOfTheStandard(SubordinateEvent happening, string row, SubordinateAction typical)
+    internal void TheSubordinatesRowIsThatOfTheStandard(SubordinateEvent happening, string row, SubordinateAction typical)
     {
         string[] states = SubordinateStates.Split(' ');
         string[] cells = row.Split(' ');
@@ -129,7 +129,7 @@ public sealed class ProtocolMachineTests
     [InlineData(SuperiorEvent.Loss, SuperiorState.SR, SuperiorAction.None)]
     [InlineData(SuperiorEvent.Loss, SuperiorState.SO, SuperiorAction.IndHazard)]
     [InlineData(SuperiorEvent.Loss, SuperiorState.SB, SuperiorAction.CnfRolledBack)]
-    public void SomeCellsOfARowDoSomethingElse(SuperiorEvent happening, SuperiorState state, SuperiorAction action) =>
+    internal void SomeCellsOfARowDoSomethingElse(SuperiorEvent happening, SuperiorState state, SuperiorAction action) =>
         Assert.Equal(action, SuperiorMachine.CellOf(state, happening).Action);
 
     [Fact]

@@ -24,7 +24,7 @@ public sealed class ScopeFixture : IAsyncLifetime
     /// <summary>The database "stock".</summary>
     public PostgreSqlCluster Stock { get; private set; } = null!;
 
-    public ManagerFixture Manager { get; private set; } = null!;
+    internal ManagerFixture Manager { get; private set; } = null!;
 
     public CcrClient Client { get; private set; } = null!;
 
