@@ -1,4 +1,3 @@
-using System.Runtime.Intrinsics.X86;
 using Ccr.Artemis;
 using Ccr.Demo;
 
@@ -15,7 +14,6 @@ public sealed class StoredPairTests
 {
     private const string Release = "3ea278a1", Group = "store";
     private const string Loss = "only checkpoint 8, but the primary had released checkpoint 10";
-    private const int SavedRegisters = 0x2e7; // XCR0 with AVX-512 and protection keys
     private const int StepBytes = 1 << 16;
 
     /// <summary>tar gives the file another inode and birth time. Its undo records have both in their names.</summary>
@@ -31,12 +29,12 @@ public sealed class StoredPairTests
         ["kyoto"] = 26651,
     };
 
-    /// <summary>A processor that lacks the registers reads and verifies the checkpoint, and must then refuse.</summary>
     [Theory]
     [InlineData("tokyo", 10)]
     [InlineData("osaka", 8)]
     public async Task Either_node_resumes_with_the_large_file_and_the_watch(string node, long newest)
     {
+        OriginalProcessor.RequireAvx512AndProtectionKeys();
         using OriginalMachine machine = await OriginalMachine.UnpackAsync("pair", Release);
         GroupFolder group = new(machine.PathOf($"{node}-groups"), Group);
         string Read(string name) => File.Exists(machine.PathOf(name)) ? File.ReadAllText(machine.PathOf(name)) : "";
@@ -44,10 +42,6 @@ public sealed class StoredPairTests
         await Archive.RunAsync("sh", "-ec", AdoptCatalog, machine.PathOf(""));
 
         ServiceProcess restart = await RestartAsync(machine, node);
-        if (await IsRefusedAsync(machine, restart))
-        {
-            return;
-        }
 
         await WaitAsync(() => Newest(group) > newest);
         await File.AppendAllTextAsync(machine.PathOf("steps"), "x");
@@ -74,16 +68,13 @@ public sealed class StoredPairTests
     [InlineData("osaka")]
     public async Task New_checkpoints_have_the_writes_that_the_stored_jacket_logs(string node)
     {
+        OriginalProcessor.RequireAvx512AndProtectionKeys();
         using OriginalMachine machine = await OriginalMachine.UnpackAsync("pair", ServerArchive.Sixth);
         GroupFolder group = new(machine.PathOf($"{node}-groups"), Group);
         string Read(string name) => File.ReadAllText(machine.PathOf(name));
         Assert.Equal(6, Newest(group));
 
         ServiceProcess restart = await RestartAsync(machine, node);
-        if (await IsRefusedAsync(machine, restart))
-        {
-            return;
-        }
 
         // The server tracks a file from its first change on, so the later steps are read through the log.
         for (int step = 6; step <= 8; step++)
@@ -114,19 +105,6 @@ public sealed class StoredPairTests
             long before = Newest(group);
             await UntilAsync(machine, restart, () => Newest(group) > before + 1);
         }
-    }
-
-    /// <summary>Asserts the refusal if this processor lacks the saved registers.</summary>
-    private static async Task<bool> IsRefusedAsync(OriginalMachine machine, ServiceProcess restart)
-    {
-        if ((SavedRegisters & ~X86Base.CpuId(0xD, 0).Eax) == 0)
-        {
-            return false;
-        }
-
-        await machine.AssertExitsAsync(1, restart);
-        Assert.Contains("which this one lacks", machine.OutputOf(restart), StringComparison.Ordinal);
-        return true;
     }
 
     private static async Task UntilAsync(OriginalMachine machine, ServiceProcess restart, Func<bool> condition)
