@@ -9,6 +9,9 @@ internal sealed record ServerArchive(string Release, string Engine)
     /// <summary>Release 0.5.0.</summary>
     internal const string Sixth = "824f871f";
 
+    /// <summary>Release 0.6.0.</summary>
+    internal const string Seventh = "44657c39";
+
     internal string Name { get; init; } = Engine;
 
     /// <summary>The data directory in the archive.</summary>

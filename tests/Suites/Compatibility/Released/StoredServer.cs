@@ -15,7 +15,7 @@ internal sealed class StoredServer : IAsyncDisposable
     internal const string Release = "84610335", PostgreSql = "postgresql", MariaDb = "mariadb", MySql = "mysql";
     internal const string Programs = "checkpoints xz setpriv /usr/lib/postgresql/15/bin/postgres mariadbd";
 
-    private const string Bin = "/usr/lib/postgresql/15/bin";
+    internal const string Bin = "/usr/lib/postgresql/15/bin";
 
     private static readonly string[] User =
         Environment.IsPrivilegedProcess ? ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"] : [];
