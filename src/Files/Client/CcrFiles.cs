@@ -60,8 +60,7 @@ public sealed class CcrFiles : IAsyncDisposable
     }
 
     /// <summary>
-    /// Reads a part of a file, of at most <see cref="FileLimits.ContentOctetsMax"/> bytes. Returns null if the file
-    /// does not exist.
+    /// Reads a part of a file, of at most 1,008 KiB. Returns null if the file does not exist.
     /// </summary>
     public async Task<ReadOnlyMemory<byte>?> ReadPartAsync(
         AtomicAction action, string server, string path, long offset, int length,

@@ -22,7 +22,8 @@ public sealed record ManagerDied(NodeName Node) : Observation(Node);
 /// <param name="Peer">To whom.</param>
 /// <param name="Link">The harness's number of the connection: the same at both ends, never used twice.</param>
 /// <param name="Message">The frame; its association is numbered within the link.</param>
-internal sealed record FrameLeft(NodeName Node, NodeName Peer, long Link, AssociationMessage Message) : Observation(Node);
+internal sealed record FrameLeft(NodeName Node, NodeName Peer, long Link, AssociationMessage Message)
+    : Observation(Node);
 
 /// <summary>An answer was given to a Client: DoneCommit, RolledBack, OutcomeIs; others are ignored.</summary>
 public sealed record ClientTold(NodeName Node, SessionMessage Message) : Observation(Node);

@@ -16,7 +16,7 @@ internal static class TestRunner
         Type[] all = Assembly.LoadFrom(library).GetExportedTypes();
         int passed = 0, failed = 0;
         foreach (MethodInfo test in names.Where(name => name[0] != '-')
-            .SelectMany(name => all.Single(type => type.Name == name).GetMethods())
+            .SelectMany(name => all.Single(type => type.Name == name).GetRuntimeMethods())
             .Where(method => method.IsDefined(typeof(FactAttribute)))
             .Where(method => !names.Any(name => $"-{method.Name}".StartsWith(name, StringComparison.Ordinal))))
         {

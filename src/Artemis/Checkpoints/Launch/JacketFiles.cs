@@ -13,10 +13,10 @@ public static class JacketFiles
         ?? Path.Combine(AppContext.BaseDirectory, "jacket");
 
     /// <summary>The path of the launcher, jacket-run.</summary>
-    public static string Launcher => Path.Combine(Folder, "jacket-run");
+    internal static string Launcher => Path.Combine(Folder, "jacket-run");
 
     /// <summary>The path of the library that is preloaded into the program.</summary>
-    public static string Library => Path.Combine(Folder, "libjacket.so");
+    internal static string Library => Path.Combine(Folder, "libjacket.so");
 
     /// <summary>Returns why no program can be checkpointed on this machine, or null.</summary>
     public static string? Complaint()

@@ -50,4 +50,5 @@ internal sealed record ClearDeadline(DeadlineId Deadline) : Output;
 /// <param name="To">The same.</param>
 /// <param name="What">"C-PREPARE-RI", "log-ready", ...</param>
 /// <param name="After">As of the message that it tells of.</param>
-internal sealed record Traced(AtomicActionId Action, string From, string To, string What, long After) : Departure(After);
+internal sealed record Traced(AtomicActionId Action, string From, string To, string What, long After)
+    : Departure(After);

@@ -78,7 +78,8 @@ public sealed partial class LibraryTests
     [Fact]
     public void Options_keep_their_defaults()
     {
-        foreach (Type type in Types.Where(type => type.Name == "CcrSettings" || (type.IsPublic
+        string[] settings = ["CcrSettings", "FileServerOptions", "LocationOptions"]; // internal, but users set them
+        foreach (Type type in Types.Where(type => settings.Contains(type.Name) || (type.IsPublic
             && Options().IsMatch(type.Name) && type.GetConstructor(Type.EmptyTypes) is not null)))
         {
             object options = Activator.CreateInstance(type)!;

@@ -27,7 +27,7 @@ public sealed class KilledNodesTests
         Assert.Contains(
             "C-COMMIT-RI", (await machine.AskAsync("tokyo", "trace", "1.1")).Output, StringComparison.Ordinal);
 
-        Assert.Equal(0, (await machine.AskAsync("osaka", "node", "renew", "--show")).Code);
+        Assert.Equal(0, (await machine.AskAsync("osaka", "node", "renew", "--activate")).Code);
         osaka.Kill();
         await osaka.Exited;
         await machine.StartNodeAsync("osaka");

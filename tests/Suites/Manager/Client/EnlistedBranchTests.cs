@@ -51,6 +51,8 @@ public sealed class EnlistedBranchTests
         Task<CcrOutcome> closing = action.TransCloseAsync();
         await session.ExpectAsync<Prepared>(); // it is not enlisted again
         session.Say(new DoneCommit((await session.ExpectAsync<TransClose>()).Reference, id, []));
+        await session.ExpectAsync<Done>();
+        await ConfirmAsync(session, id);
         Assert.True((await closing).IsCommitted);
     }
 
@@ -77,6 +79,7 @@ public sealed class EnlistedBranchTests
 
         Done done = await session.ExpectAsync<Done>(); // it holds its locks until the manager knows
         Assert.Equal(DoneOutcome.HandedOver, done.Outcome);
+        await ConfirmAsync(session, id);
         Assert.True((await closing).IsCommitted);
     }
 
@@ -117,6 +120,10 @@ public sealed class EnlistedBranchTests
         await disposed;
         await session.ExpectEndAsync();
     }
+
+    /// <summary>Answers the Client's question whether the Servers have committed too.</summary>
+    private static async Task ConfirmAsync(FakeSession session, AtomicActionId action) => session.Say(new Completions(
+        (await session.ExpectAsync<AskCompletion>()).Reference, [new Completion(action, CompletionKind.Committed)]));
 
     /// <summary>An action whose branch is prepared, and whose answer "decided" is on its way.</summary>
     private static async Task<(Task<CcrOutcome>, SlowBranch)> DecidedAsync(CcrClient client, FakeSession session)

@@ -83,7 +83,8 @@ internal sealed record PartState(NodeName Node, long Life, PartCondition Conditi
 /// <summary>
 /// A part is to be built: anew, or from the checkpoint of an action. Octets compare by place, not one by one.
 /// </summary>
-internal sealed record PartWelcome(long Life, int Host, ReadOnlyMemory<byte> Settings, AtomicActionId? Cut) : PartsMessage
+internal sealed record PartWelcome(long Life, int Host, ReadOnlyMemory<byte> Settings, AtomicActionId? Cut)
+    : PartsMessage
 {
     private protected override int Alternative => 1;
 

@@ -15,7 +15,8 @@ internal sealed record AskRollbacks(long Reference) : SessionMessage, IReference
 }
 
 /// <summary>The response to <see cref="AskRollbacks"/>.</summary>
-internal sealed record Rollbacks(long Reference, IReadOnlyList<RollbackGroup> Groups) : SessionMessage, IReferenceMessage
+internal sealed record Rollbacks(long Reference, IReadOnlyList<RollbackGroup> Groups)
+    : SessionMessage, IReferenceMessage
 {
     /// <summary>The group with the latest rollback comes first.</summary>
     public IReadOnlyList<RollbackGroup> Groups { get; init => field = ValueList.Of(value); } = ValueList.Of(Groups);

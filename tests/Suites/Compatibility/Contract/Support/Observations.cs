@@ -54,10 +54,10 @@ internal sealed class Observations
         Assert.NotEmpty(recorded);
         string[] missing = Missing(recorded);
         Assert.True(missing.Length == 0, $"""
-            Released behavior was removed, renamed or reordered. These lines of {file} no longer hold:
+            Recorded behavior was removed, renamed or reordered. These lines of {file} no longer hold:
               {string.Join("\n  ", missing)}
-            Restore it: only additions are allowed, and a new column goes at the end.
-            To record additions once this test passes: cp {observed} tests/Suites/Compatibility/Contract/recorded/
+            Restore it, or else give the change an upgrade step in CHANGELOG.md. A new column goes at the end.
+            To record the change: cp {observed} tests/Suites/Compatibility/Contract/recorded/
             """);
     }
 

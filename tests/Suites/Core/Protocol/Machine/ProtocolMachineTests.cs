@@ -1,3 +1,4 @@
+using System.Reflection;
 using Ccr.Protocol.Machine;
 
 namespace Ccr.Protocol.Tests.Machine;
@@ -91,7 +92,8 @@ public sealed class ProtocolMachineTests
     [InlineData(SubordinateEvent.RecoverRcRetryLater, "x x x x x x x x x = = DU = =", SubordinateAction.None)]
     [InlineData(SubordinateEvent.RecoverRcOther, "x x x x x x x x x x x x x x", SubordinateAction.None)]
     [InlineData(SubordinateEvent.RecoveryLoss, "x x x x x x x x x x x DU UW x", SubordinateAction.None)]
-    internal void TheSubordinatesRowIsThatOfTheStandard(SubordinateEvent happening, string row, SubordinateAction typical)
+    internal void TheSubordinatesRowIsThatOfTheStandard(
+        SubordinateEvent happening, string row, SubordinateAction typical)
     {
         string[] states = SubordinateStates.Split(' ');
         string[] cells = row.Split(' ');
@@ -158,6 +160,7 @@ public sealed class ProtocolMachineTests
         _ => "x",
     };
 
-    private static int RowsOf(string theory) => typeof(ProtocolMachineTests).GetMethod(theory)!
+    private static int RowsOf(string theory) => typeof(ProtocolMachineTests)
+        .GetMethod(theory, BindingFlags.Instance | BindingFlags.NonPublic)!
         .GetCustomAttributes(typeof(InlineDataAttribute), false).Length;
 }

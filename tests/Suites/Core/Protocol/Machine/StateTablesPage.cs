@@ -84,7 +84,7 @@ internal static partial class StateTablesPage
     private static string Summary<T>(string source, T member)
         where T : struct, Enum
     {
-        int begin = source.IndexOf($"public enum {typeof(T).Name}\n", StringComparison.Ordinal);
+        int begin = source.IndexOf($" enum {typeof(T).Name}\n", StringComparison.Ordinal);
         Match found = Member().Matches(source, begin).FirstOrDefault(match => match.Groups["name"].Value == $"{member}")
             ?? throw new InvalidOperationException($"{typeof(T).Name}.{member} has no summary of one line.");
         return found.Groups["summary"].Value;
