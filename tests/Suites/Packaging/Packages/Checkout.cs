@@ -16,7 +16,7 @@ internal static class Checkout
 
     public static string Version { get; } = typeof(Checkout).Assembly.GetName().Version!.ToString(3);
 
-    /// <summary>Set by <c>./ccr soak</c>, which compares more parts and more releases.</summary>
+    /// <summary>Set by <c>./ccr soak</c>, which compares more parts.</summary>
     public static bool IsSoak { get; } = Environment.GetEnvironmentVariable("CCR_SOAK") == "1";
 
     /// <summary>The parts that hold the programs, made together because they share a build.</summary>

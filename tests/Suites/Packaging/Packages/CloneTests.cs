@@ -26,7 +26,7 @@ public sealed class CloneTests : IDisposable
             cmp 'my ccr/artifacts/pack/obj/jacket/libjacket.so' '{Checkout.Artifacts}/pack/obj/jacket/libjacket.so'
             """);
         string[] there = Directory.GetFiles(Path.Combine(_user.Home, "my packages"));
-        Assert.Equal(Checkout.IsSoak ? here.Length : 3, there.Length);
+        Assert.Equal(Checkout.IsSoak ? here.Length : 2, there.Length);
         Assert.Empty(there.Select(NameAndHash).Except(here.Select(NameAndHash)));
     }
 

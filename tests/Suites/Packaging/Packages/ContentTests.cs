@@ -10,8 +10,6 @@ namespace Ccr.Packages;
 [Trait("Category", "Long")]
 public sealed class ContentTests
 {
-    private static readonly string[] Former = ["Ccr.CcrManager", "Ccr.Resources.Databases", "Ccr.Resources.Files"];
-
     [Fact]
     public async Task Each_package_has_a_description_a_readme_documentation_and_symbols()
     {
@@ -28,19 +26,30 @@ public sealed class ContentTests
             Assert.Contains(
                 XDocument.Load(Read(package, $"{id}.nuspec")).Descendants(),
                 e => e.Name.LocalName == "releaseNotes" && e.Value.Contains("CHANGELOG.md", StringComparison.Ordinal));
-            if (!Former.Contains(id))
-            {
-                Assert.NotNull(package.GetEntry("CHANGELOG.md"));
-                Assert.StartsWith($"# {id}\n\n{description}\n", readme, StringComparison.Ordinal);
-            }
+            Assert.NotNull(package.GetEntry("CHANGELOG.md"));
+            Assert.StartsWith($"# {id}\n\n{description}\n", readme, StringComparison.Ordinal);
 
-            if (!Former.Contains(id) && id is not ("Ccr" or "Ccr.Analyzers")) // these have no library
+            if (id is not ("Ccr" or "Ccr.Analyzers")) // these have no library
             {
                 using ZipArchive symbols = ZipFile.OpenRead(Path.ChangeExtension(file, "snupkg"));
                 string[] own = [.. symbols.Entries.Select(e => e.FullName).Where(n => Path.GetExtension(n) == ".pdb")];
                 Assert.NotEmpty(own);
                 Assert.All(own, pdb => CheckAssembly(package, symbols, pdb));
             }
+        });
+    }
+
+    [Fact]
+    public async Task Each_of_at_most_23_packages_holds_at_most_one_library()
+    {
+        string[] files = Directory.GetFiles(await Checkout.PackAsync("nuget"), "*.nupkg");
+
+        Assert.InRange(files.Length, 1, 23);
+        Assert.All(files, file =>
+        {
+            using ZipArchive package = ZipFile.OpenRead(file);
+            Assert.InRange(package.Entries.Count(entry => entry.FullName.Split('/') is ["lib", _, var name]
+                && Path.GetExtension(name) == ".dll"), 0, 1);
         });
     }
 

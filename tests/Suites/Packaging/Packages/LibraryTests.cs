@@ -4,12 +4,8 @@ namespace Ccr.Packages;
 [Trait("Category", "Long")]
 public sealed class LibraryTests : IDisposable
 {
-    private const string Released = "Ccr.Artemis Ccr.Asn1 Ccr.AtomicActionLog Ccr.AtomicActions Ccr.CcrManager "
-        + "Ccr.Client Ccr.Http Ccr.LocationServer Ccr.Protocol Ccr.Resources.Databases Ccr.Resources.Files "
-        + "Ccr.Resources.Xa Ccr.SystemTransactions Ccr.Transport";
-
-    private const string Named = "Ccr.Client Ccr.SystemTransactions Ccr.Http Ccr.Grpc Ccr.Manager Ccr.Databases "
-        + "Ccr.Files Ccr.Artemis Ccr.Runtime Ccr.EntityFrameworkCore Ccr.Etcd";
+    private const string Named = "Ccr.Client Ccr.Http Ccr.Grpc Ccr.Manager Ccr.Databases Ccr.Files Ccr.Artemis "
+        + "Ccr.Runtime Ccr.EntityFrameworkCore Ccr.Etcd";
 
     private const string Program = """
         using System.Reflection;
@@ -22,7 +18,8 @@ public sealed class LibraryTests : IDisposable
         // Every type of every library finds what it depends on.
         foreach (string file in Directory.GetFiles(AppContext.BaseDirectory, "Ccr.*.dll"))
             Assembly.LoadFrom(file).GetTypes();
-        Console.WriteLine(JacketFiles.Complaint() ?? JacketFiles.Launcher);
+        if (JacketFiles.Complaint() is { } complaint)
+            throw new Exception(complaint);
 
         // The LINQ of .NET stays usable: no package brings another one into sight.
         await AsyncEnumerable.Range(0, 3).ToListAsync();
@@ -46,12 +43,13 @@ public sealed class LibraryTests : IDisposable
 
     [Theory]
     [InlineData(Named, "", "/out/runtimes/linux-x64/native/jacket-run")]
-    [InlineData(Released, "-r linux-x64", "/out/jacket-run")]
+    [InlineData("Ccr.Artemis Ccr.Files Ccr.Http", "-r linux-x64", "/out/jacket-run")]
     public async Task A_program_from_packages_commits_at_a_node_from_the_tools(string ids, string build, string jacket)
     {
         await InstallToolsAsync();
         string references = string.Concat(
-            ids.Split(' ').Select(id => $"""<PackageReference Include="{id}" Version="{Checkout.Version}" />"""));
+            ids.Split(' ').Select(id => $"""<PackageReference Include="{id}" Version="{Checkout.Version}" />"""))
+            + """<PackageReference Include="Microsoft.Extensions.Hosting" Version="10.0.14" />""";
         string printed = await _user.Project("app", references, Program).RunAsync($"""
             ~/tools/ccr-node --node tokyo --data ~/tokyo >node.log &
             dotnet build -v q -o out {build}
@@ -60,7 +58,23 @@ public sealed class LibraryTests : IDisposable
             ~/tools/ccrctl --data ~/tokyo run 'tokyo.files:alice add 1'
             """);
         Assert.Contains("70 -> 71", printed, StringComparison.Ordinal);
-        Assert.Contains(jacket, printed, StringComparison.Ordinal);
+        Assert.True(File.Exists($"{_user.Home}/app{jacket}"), $"{jacket} is missing");
+    }
+
+    [Fact]
+    public async Task The_READMEs_program_gets_at_most_32_packages()
+    {
+        string references = $"""
+            <PackageReference Include="Ccr.Runtime" Version="{Checkout.Version}" />
+            <PackageReference Include="Npgsql" Version="10.0.3" />
+            """;
+        string printed = await _user.Project("app", references, "").RunAsync($"""
+            dotnet nuget add source '{await Checkout.PackAsync("nuget")}'
+            dotnet list package --include-transitive
+            """);
+
+        string[] packages = [.. printed.Split('\n').Where(line => line.TrimStart().StartsWith('>'))];
+        Assert.True(packages.Length is > 2 and <= 32, printed);
     }
 
     [Fact]

@@ -31,11 +31,11 @@ public sealed class TemplateTests : IDisposable
     }
 
     [Fact]
-    public async Task One_namespace_is_enough_and_only_the_analyzers_add_a_warning()
+    public async Task Only_the_analyzers_add_a_warning()
     {
         Shell terminal = await ProjectAsync("console", "Ccr");
         await File.WriteAllTextAsync(Path.Combine(_user.Home, "app", "Program.cs"), """
-            using Ccr;
+            using Ccr.Client;
 
             using var scope = new System.Transactions.TransactionScope();
             await Task.Yield();
@@ -44,18 +44,6 @@ public sealed class TemplateTests : IDisposable
         Assert.DoesNotContain("CCR102", await terminal.RunAsync("dotnet build"));
 
         Assert.Contains("warning CCR102", await terminal.RunAsync($"{Add("Ccr.Analyzers")}\ndotnet build"));
-    }
-
-    [Fact]
-    public async Task A_Blazor_page_may_have_the_name_of_a_type_of_Ccr()
-    {
-        Shell terminal = await ProjectAsync("razorclasslib", "Ccr.Runtime");
-
-        Assert.Contains("0 Error(s)", await terminal.RunAsync("""
-            echo '@namespace Pages' >Outbox.razor
-            echo 'using Pages; class Menu { Microsoft.AspNetCore.Components.IComponent Of(Outbox o) => o; }' >Menu.cs
-            dotnet build
-            """));
     }
 
     private static string Add(string id) => $"dotnet add package {id} --version {Checkout.Version} --no-restore";

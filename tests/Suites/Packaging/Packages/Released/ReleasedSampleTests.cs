@@ -3,11 +3,25 @@ using System.Xml.Linq;
 
 namespace Ccr.Packages;
 
-/// <summary>The samples of each release, with their sources unchanged, build and work with today's packages.</summary>
+/// <summary>The last release's samples, and the C# of its manual, work with today's packages.</summary>
 [Trait("Category", "Long")]
 public sealed partial class ReleasedSampleTests : IDisposable
 {
-    private static readonly string[] Releases = ["3e8b2c7", "2f236be", "53056bd", "84610335", "3ea278a1", "824f871f"];
+    /// <summary>What the manual's snippets use beside Ccr.</summary>
+    private const string OtherPackages = "Dapper DotNetCore.CAP.PostgreSql Hangfire.NetCore Hangfire.PostgreSql "
+        + "Newtonsoft.Json Npgsql.EntityFrameworkCore.PostgreSQL WolverineFx.Postgresql xunit.assert";
+
+    /// <summary>The libraries that the release's manual names.</summary>
+    private const string Packages = "Ccr Ccr.Artemis Ccr.Cap Ccr.Client Ccr.EntityFrameworkCore Ccr.Etcd Ccr.Files "
+        + "Ccr.Grpc Ccr.Http Ccr.Manager Ccr.RabbitMQ Ccr.Runtime Ccr.Testing Ccr.Wolverine";
+
+    /// <summary>The deliberate breaks. All other code of the release is built unchanged.</summary>
+    private static readonly Break[] Breaks =
+    [
+        new(
+            "| The package `Ccr.SystemTransactions` is gone. | Reference `Ccr.Runtime`. |",
+            "samples/NpgsqlOrphan/NpgsqlOrphan.csproj", "\"Ccr.SystemTransactions\"", "\"Ccr.Runtime\""),
+    ];
 
     private readonly Newcomer _user = new();
 
@@ -21,13 +35,11 @@ public sealed partial class ReleasedSampleTests : IDisposable
         await home.RunAsync($$"""
             dotnet nuget add source '{{await Checkout.PackAsync("nuget")}}'
             dotnet tool install --tool-path tools ccr-node --version {{Checkout.Version}}
-            for release in {{string.Join(' ', Releases)}}; do
-              mkdir $release
-              git -C '{{Checkout.Root}}' archive $release samples Directory.Packages.props 'src/*.csproj' |
-                tar -x -C $release
-            done
+            mkdir release
+            git -C '{{Checkout.Root}}' archive {{ReleaseBuild.Last}} README.md deploy docs samples \
+              Directory.Packages.props 'src/*.csproj' | tar -x -C release
             """);
-        await File.WriteAllTextAsync(Path.Combine(_user.Home, "Directory.Build.props"), """
+        await File.WriteAllTextAsync(PathOf("Directory.Build.props"), """
             <Project>
               <PropertyGroup>
                 <TargetFramework>net10.0</TargetFramework>
@@ -42,26 +54,65 @@ public sealed partial class ReleasedSampleTests : IDisposable
               </PropertyGroup>
             </Project>
             """);
-        new XElement("Solution", Releases.Select(release => new XElement(
-            "Folder", new XAttribute("Name", $"/{release}/"),
-            Directory.GetFiles(Path.Combine(_user.Home, release, "samples"), "*.csproj", SearchOption.AllDirectories)
-                .Select(project => new XElement("Project", new XAttribute("Path", UsePackages(project)))))))
-            .Save(Path.Combine(_user.Home, "samples.slnx"));
-        await home.RunAsync("dotnet build samples.slnx -v q");
+        string[] samples = Directory.GetFiles(PathOf("samples"), "*.csproj", SearchOption.AllDirectories);
+        Array.ForEach(samples, UsePackages);
+        Array.ForEach(Breaks, TakeStep);
+        new XElement("Solution", samples.Append(WriteSnippets())
+            .Select(project => new XElement("Project", new XAttribute("Path", project)))).Save(PathOf("all.slnx"));
+        await home.RunAsync("dotnet build release/all.slnx -v q");
 
         await using PostgreSqlCluster server = await PostgreSqlCluster.StartNewAsync();
-        foreach (string release in Releases)
-        {
-            await _user.In($"{release}/samples", "PGHOST=127.0.0.1", $"PGPORT={server.Port}", "PGUSER=ccr").RunAsync(
-                $". '{Checkout.Root}/tests/Suites/Packaging/Packages/Released/samples.sh' {release}");
-        }
+        await _user.In("release/samples", "PGHOST=127.0.0.1", $"PGPORT={server.Port}", "PGUSER=ccr")
+            .RunAsync($". '{Checkout.Root}/tests/Suites/Packaging/Packages/Released/samples.sh'");
 
         Assert.Equal("0", await server.ScalarAsync("SELECT count(*) FROM pg_prepared_xacts"));
     }
 
-    /// <summary>Replaces each project reference with the package ID that the project had in that release.</summary>
-    private static string UsePackages(string project)
+    private string PathOf(string name) => Path.Combine(_user.Home, "release", name);
+
+    private void TakeStep(Break change)
     {
+        string text = File.ReadAllText(PathOf(change.File));
+        Assert.Contains(change.Step, ManualPage.Read("CHANGELOG.md"), StringComparison.Ordinal);
+        Assert.Contains(change.Old, text, StringComparison.Ordinal);
+        File.WriteAllText(PathOf(change.File), text.Replace(change.Old, change.New, StringComparison.Ordinal));
+    }
+
+    /// <summary>Writes a project with all C# of the manual, and returns its path.</summary>
+    private string WriteSnippets()
+    {
+        string[] sources =
+        [
+            .. from file in Directory.GetFiles(PathOf(""), "*.md", SearchOption.AllDirectories)
+               let page = Path.GetRelativePath(PathOf(""), file)
+               where Path.GetDirectoryName(page) is not ("docs/adr" or "docs/analyzers") // these show no programs
+               from source in ManualCode.SourcesOf(ManualPage.PiecesOf(page, File.ReadAllText(file)))
+               select source,
+        ];
+        Assert.NotEmpty(sources);
+        Directory.CreateDirectory(PathOf("snippets"));
+        foreach ((int number, string source) in sources.Index())
+        {
+            File.WriteAllText(PathOf($"snippets/{number}.cs"), source);
+        }
+
+        File.WriteAllText(PathOf("snippets/snippets.csproj"), $"""
+            <Project Sdk="Microsoft.NET.Sdk.Web">
+              <PropertyGroup>
+                <OutputType>Library</OutputType>
+                <TreatWarningsAsErrors>false</TreatWarningsAsErrors>
+              </PropertyGroup>
+              <ItemGroup>
+                <PackageReference Include="{Packages.Replace(' ', ';')}" VersionOverride="{Checkout.Version}" />
+                <PackageReference Include="{OtherPackages.Replace(' ', ';')}" />
+              </ItemGroup>
+            </Project>
+            """);
+        return PathOf("snippets/snippets.csproj");
+    }
+
+    /// <summary>Replaces each project reference with the package ID that the project had in that release.</summary>
+    private static void UsePackages(string project) =>
         File.WriteAllText(project, Reference().Replace(File.ReadAllText(project), reference =>
         {
             XDocument library =
@@ -69,9 +120,10 @@ public sealed partial class ReleasedSampleTests : IDisposable
             string id = library.Descendants("PackageId").Concat(library.Descendants("AssemblyName")).First().Value;
             return $"<PackageReference Include=\"{id}\" VersionOverride=\"{Checkout.Version}\"";
         }));
-        return project;
-    }
 
     [GeneratedRegex("<ProjectReference Include=\"(.*?)\"")]
     private static partial Regex Reference();
+
+    /// <summary>A step of the changelog, and the edit that it means for a file of the release.</summary>
+    private sealed record Break(string Step, string File, string Old, string New);
 }

@@ -1,15 +1,13 @@
 # shellcheck shell=bash
-# Runs the built samples of the release $1 in their directory. ReleasedSampleTests sources it, and defines "soon".
-# The shop on MariaDB, EfCoreOrder, NpgsqlOrphan, MakeTransfers, Replicas, Tenants, MassTransitOutbox and
-# KubernetesShop are only built.
-release=$1
-node=$HOME/$release/node
-export XDG_DATA_HOME=$HOME/$release/data DOTNET_TieredPGO=0
+# Runs the built samples of the last release in their directory. ReleasedSampleTests sources it, and defines "soon".
+# The shop on MariaDB, NpgsqlOrphan, Replicas, Tenants, MassTransitOutbox and KubernetesShop are only built.
+node=$HOME/node
+export XDG_DATA_HOME=$HOME/data DOTNET_TieredPGO=0
 
 # database NAME [SQL]: creates it, and prints its connection string.
 database() {
-  psql -Xq postgres -c "CREATE DATABASE $1_$release" -c "\\c $1_$release" -c "${2:-;}" >&2
-  echo "Host=$PGHOST;Port=$PGPORT;Username=$PGUSER;Database=$1_$release"
+  psql -Xq postgres -c "CREATE DATABASE $1" -c "\\c $1" -c "${2:-;}" >&2
+  echo "Host=$PGHOST;Port=$PGPORT;Username=$PGUSER;Database=$1"
 }
 
 program() { find "$PWD/$1/bin" -name '*.runtimeconfig.json' | sed 's/runtimeconfig.json$/dll/'; }
@@ -18,7 +16,7 @@ program() { find "$PWD/$1/bin" -name '*.runtimeconfig.json' | sed 's/runtimeconf
 prints() {
   local printed
   printed=$("${@:2}" 2>&1) || true
-  [[ $printed == *"$1"* ]] || { echo "$release: expected '$1' from ${*:2}: $printed" && return 1; }
+  [[ $printed == *"$1"* ]] || { echo "expected '$1' from ${*:2}: $printed" && return 1; }
 }
 
 # serve DIRECTORY ARGUMENT...: starts a web application without its appsettings.json, and sets url.
@@ -39,41 +37,24 @@ prints 130 cat "$node/files/b"
 dotnet "$(program CounterServer)" tokyo "$node" >counter.log 2>&1 &
 soon grep -qs 'tokyo.counter is at 0' counter.log
 
-if [ -d Shop ]; then
-  serve Shop/Billing --Database "$(database billing)" --CcrService:Name tokyo.billing --CcrService:NodeData "$node"
-  billing=$url
-  serve Shop/Orders --Database "$(database orders)" --Node "$node" --Billing:Url "$billing" \
-    --Billing:Server tokyo.billing
-  prints 'is committed' post "$url/order/alice/30"
-  prints 'cannot pay' post "$url/order/alice/300"
-  prints '1 orders' get "$url/orders"
-  prints 70 get "$billing/balance/alice"
-else
-  serve WebShop/PostgreSql --ConnectionStrings:orders "$(database shop)" --ConnectionStrings:stock "$(database stock)"
-  prints '"quantity":3' post "$url/orders/bicycle/3"
-  prints 'Not enough' post "$url/orders/bicycle/30"
-  prints '[{"id":1,"product":"bicycle","quantity":3}]' get "$url/orders"
-  prints '"inStock":7' get "$url/stock"
-  prints Healthy get "$url/health"
+serve WebShop/PostgreSql --ConnectionStrings:orders "$(database shop)" --ConnectionStrings:stock "$(database stock)"
+prints '"quantity":3' post "$url/orders/bicycle/3"
+prints 'Not enough' post "$url/orders/bicycle/30"
+prints '[{"id":1,"product":"bicycle","quantity":3}]' get "$url/orders"
+prints '"inStock":7' get "$url/stock"
+prints Healthy get "$url/health"
 
-  if [ -d Outbox ]; then
-    serve Outbox --ConnectionStrings:sales "$(database sales)" --ConnectionStrings:loyalty "$(database loyalty)"
-    prints '"points":25' post "$url/sales/alice/250"
-    soon prints 25 get "$url/points/alice"
-  else
-    env "ConnectionStrings__orders=$(database sold 'CREATE TABLE sales (id uuid)')" \
-      "ConnectionStrings__stock=$(database taken 'CREATE TABLE sales (id uuid)')" dotnet "$(program Sales)" 3
-    prints 3 psql -XAt "taken_$release" -c 'SELECT count(*) FROM sales'
-  fi
+env "ConnectionStrings__orders=$(database sold 'CREATE TABLE sales (id uuid)')" \
+  "ConnectionStrings__stock=$(database taken 'CREATE TABLE sales (id uuid)')" dotnet "$(program Sales)" 3
+prints 3 psql -XAt taken -c 'SELECT count(*) FROM sales'
 
-  serve TwoServices/Billing --ConnectionStrings:accounts "$(database accounts)" --Ccr:Listen 127.0.0.1:0
-  billing=$url
-  serve TwoServices/Orders --ConnectionStrings:orders "$(database orders)" --Ccr:Listen 127.0.0.1:0 \
-    --Ccr:Services:billing "$billing/"
-  prints '"amount":30' post "$url/orders/alice/30"
-  prints 'cannot pay' post "$url/orders/alice/300"
-  prints '"balance":70' get "$billing/accounts"
+serve TwoServices/Billing --ConnectionStrings:accounts "$(database accounts)" --Ccr:Listen 127.0.0.1:0
+billing=$url
+serve TwoServices/Orders --ConnectionStrings:orders "$(database orders)" --Ccr:Listen 127.0.0.1:0 \
+  --Ccr:Services:billing "$billing/"
+prints '"amount":30' post "$url/orders/alice/30"
+prints 'cannot pay' post "$url/orders/alice/300"
+prints '"balance":70' get "$billing/accounts"
 
-  prints 'checking 90, savings 110' env "ConnectionStrings__checking=$(database checking)" \
-    "ConnectionStrings__savings=$(database savings)" dotnet "$(program FromMsdtc)" after 10
-fi
+prints 'checking 90, savings 110' env "ConnectionStrings__checking=$(database checking)" \
+  "ConnectionStrings__savings=$(database savings)" dotnet "$(program FromMsdtc)" after 10

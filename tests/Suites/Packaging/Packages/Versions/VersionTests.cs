@@ -172,7 +172,9 @@ public sealed class VersionTests : IDisposable
     private async Task BuildWorkerAsync(string references)
     {
         Shell terminal = await ProjectAsync(
-            Reference("Ccr.Runtime") + Reference("Ccr.EntityFrameworkCore") + references, WorkerProgram.Text);
+            Reference("Ccr.Runtime") + Reference("Ccr.EntityFrameworkCore")
+            + Reference("Microsoft.Extensions.Hosting", "10.0.14") + references,
+            WorkerProgram.Text);
         await terminal.RunAsync("dotnet build -v q -o out -p:NuGetAudit=false"); // old versions, on purpose
     }
 
