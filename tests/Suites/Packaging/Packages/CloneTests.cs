@@ -40,7 +40,7 @@ public sealed class CloneTests : IDisposable
             """));
 
     [Fact]
-    public async Task A_submodule_builds_with_a_project_reference_until_a_released_member_changes()
+    public async Task A_submodule_builds_with_a_project_reference_until_a_public_member_changes()
     {
         await _user.In().RunAsync($"""
             git init -q
@@ -54,14 +54,14 @@ public sealed class CloneTests : IDisposable
             """);
         Assert.EndsWith("Ccr.Resources.Files.CcrFiles", printed, StringComparison.Ordinal);
 
-        // A member that is gone and a value that has changed, in a package with a new id.
+        // The list of the API lacks the new name, and still has the old one.
         (int code, printed) = await _user.In("ccr/src/Files").TryAsync("""
-            git ls-files '*.cs' | xargs sed -i 's/ReplaceTextAsync/PutTextAsync/; s/\(int PartOctetsMax =\)/\1 1 +/'
+            git ls-files '*.cs' | xargs sed -i 's/ReplaceTextAsync/PutTextAsync/'
             dotnet build -v q --no-restore --no-dependencies -p:RunAnalyzers=true
             """);
         Assert.NotEqual(0, code);
         Assert.Matches("error RS0017.*ReplaceTextAsync", printed);
-        Assert.Matches("error RS0017.*PartOctetsMax", printed);
+        Assert.Matches("error RS0016.*PutTextAsync", printed);
     }
 
     private static string NameAndHash(string file) =>

@@ -72,7 +72,7 @@ public sealed class ContentTests
     [Theory]
     [InlineData("", "./ccr pack DIR")]
     [InlineData("out rpm", "there is no part 'rpm'")]
-    [InlineData("out src/Tools", "src/Tools holds no project that makes a package")]
+    [InlineData("out src/Tools/Manager", "src/Tools/Manager holds no project that makes a package")]
     [InlineData("LICENSE/out nuget", "cannot write to")]
     public async Task A_wrong_call_is_refused_before_anything_is_built(string arguments, string sentence)
     {
