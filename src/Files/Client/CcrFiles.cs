@@ -68,7 +68,7 @@ public sealed class CcrFiles : IAsyncDisposable
     {
         ReadFile read = new(false, offset, length);
         FilesReply part = await AskAsync(action, server, path, read, cancellation).ConfigureAwait(false);
-        return part.Exists ? part.Content : null;
+        return part.Exists ? part.Content : default(ReadOnlyMemory<byte>?); // null would convert to an empty part
     }
 
     /// <summary>Reads a file as UTF-8 text. Returns null if it does not exist.</summary>

@@ -37,6 +37,8 @@ public sealed class ServiceTests
             await files.AppendTextAsync(action, Tokyo, "accounts/a", "0");
             await files.DeleteAsync(action, Osaka, "accounts/b");
             Assert.Null(await files.SizeAsync(action, Osaka, "accounts/b"));
+            Assert.Null(await files.ReadPartAsync(action, Osaka, "accounts/b", 0, 10));
+            Assert.Equal("00"u8.ToArray(), (await files.ReadPartAsync(action, Tokyo, "accounts/a", 1, 10))?.ToArray());
             await action.RollbackAsync();
         }
 
