@@ -23,7 +23,6 @@ builder.Services.AddCcr(ccr => _ = isBilling
         .AddOutbox("orders", services => new ReceiptSender(services.GetRequiredService<IHttpClientFactory>())));
 builder.Services.AddHttpClient(
     "billing", http => http.BaseAddress = builder.Configuration.GetValue<Uri>("Ccr:Services:billing"));
-builder.Services.AddHealthChecks().AddCcrReadiness("ready");
 builder.Services.AddOpenTelemetry().WithMetrics(metrics => metrics.AddMeter("Ccr").AddPrometheusExporter());
 
 WebApplication app = builder.Build();

@@ -12,10 +12,12 @@ namespace Microsoft.Extensions.DependencyInjection;
 /// <summary>Puts Ccr into ASP.NET Core or a generic host.</summary>
 public static class CcrServiceCollectionExtensions
 {
+    private const string ReadinessCheck = "ccr-ready";
+
     /// <summary>
     /// Adds a <see cref="CcrRuntime"/>, which starts before the host's other services and stops after them, and the
-    /// health check "ccr". The container also gives ICcrRunner, ICcrOutbox, ICcrInbox, CcrClient, CcrTransactions, and
-    /// each XaDatabase with its name as the key. Settings come from the section "Ccr" and from
+    /// health checks "ccr" and "ccr-ready". The container also gives ICcrRunner, ICcrOutbox, ICcrInbox, CcrClient,
+    /// CcrTransactions, and each XaDatabase with its name as the key. Settings come from the section "Ccr" and from
     /// <paramref name="configure"/>; a second call adds to the first.
     /// </summary>
     public static IServiceCollection AddCcr(this IServiceCollection services, Action<CcrBuilder>? configure = null)
@@ -45,17 +47,19 @@ public static class CcrServiceCollectionExtensions
     }
 
     /// <summary>
-    /// Adds the health check "ccr-ready", for a readiness probe. It fails only for what is wrong with this replica
-    /// alone, and asks no database. It needs AddCcr.
+    /// Gives the health check "ccr-ready" more tags than "ready". AddCcr adds that check, for a readiness probe. It
+    /// fails only for what is wrong with this replica alone, and asks no database.
     /// </summary>
     /// <param name="checks">The host's health checks.</param>
-    /// <param name="tags">The check's tags. The check "ccr" loses them, so that a probe gets only this one.</param>
+    /// <param name="tags">The tags by which your probe selects its checks.</param>
     public static IHealthChecksBuilder AddCcrReadiness(this IHealthChecksBuilder checks, params string[] tags)
     {
         ArgumentNullException.ThrowIfNull(checks);
-        checks.Services.PostConfigure<HealthCheckServiceOptions>(
-            all => all.Registrations.FirstOrDefault(one => one.Name == ProbeWatch.Check)?.Tags.ExceptWith(tags));
-        return checks.AddCheck<CcrReadinessCheck>("ccr-ready", tags: tags);
+        checks.Services.PostConfigure<HealthCheckServiceOptions>(all =>
+            (all.Registrations.FirstOrDefault(one => one.Name == ReadinessCheck)
+                ?? throw new InvalidOperationException("AddCcrReadiness needs services.AddCcr()."))
+            .Tags.UnionWith(tags));
+        return checks;
     }
 
     private static void AddParts(IServiceCollection services)
@@ -80,8 +84,8 @@ public static class CcrServiceCollectionExtensions
         services.TryAddSingleton(provider => RuntimeOf(provider).Transactions);
         services.AddSingleton(provider => RuntimeOf(provider).Host);
         services.AddKeyedSingleton(KeyedService.AnyKey, (provider, name) => RuntimeOf(provider).Database($"{name}"));
-        services.AddHealthChecks().AddCheck<CcrHealthCheck>(ProbeWatch.Check, tags: [ProbeWatch.Tag]);
-        ProbeWatch.AddTo(services);
+        services.AddHealthChecks().AddCheck<CcrHealthCheck>("ccr")
+            .AddCheck<CcrReadinessCheck>(ReadinessCheck, tags: ["ready"]);
         services.AddSingleton(provider => ApplicationConsole.Create(provider));
         OptionalHttp.Support?.AddTo(services, provider => RuntimeOf(provider).Parts.Service, CalledServices);
     }

@@ -54,7 +54,7 @@ internal static class SidecarHost
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = SidecarLimits.Stop * 1.5);
         builder.Services.AddSingleton(SidecarOptions.Read(builder.Configuration));
         builder.Services.AddHostedService<SidecarService>(); // it starts before Ccr, and stops after it
-        builder.Services.AddCcr().AddHealthChecks().AddCcrReadiness();
+        builder.Services.AddCcr();
         await ServiceProgram.RunHostAsync(builder.Build());
     }
 

@@ -63,7 +63,7 @@ public sealed class ApplicationHealthTests(Servers servers, ITestOutputHelper ou
     {
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
         using IHost host = HostOf(
-            services => services.AddCcr().AddHealthChecks().AddCcrReadiness(), SettingsOf(orders, stock));
+            services => services.AddCcr(), SettingsOf(orders, stock));
         await host.StartAsync();
         await BecomesAsync(host, HealthStatus.Healthy);
 

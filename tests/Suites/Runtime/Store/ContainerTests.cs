@@ -13,24 +13,21 @@ namespace Ccr.Runtime.Tests;
 public sealed class ContainerTests(Servers servers, ITestOutputHelper output) : ReplicaTest(servers, output)
 {
     [Theory]
-    [InlineData("by tag", "ccr", 1)]
-    [InlineData("by tag, moved", "ccr-ready", 0)]
-    [InlineData("by name", "ccr", 0)]
-    public async Task A_probe_gets_the_readiness_check_or_one_warning(string how, string selected, int warnings)
+    [InlineData("ready", false)]
+    [InlineData("ready", true)]
+    [InlineData("serving", true)]
+    public async Task A_probe_that_selects_a_tag_gets_only_the_readiness_check(string tag, bool namesTag)
     {
         using IHost host = HostOf(
-            services => _ = how == "by tag, moved"
-                ? services.AddHealthChecks().AddCcrReadiness("ready").Services.AddCcr()
-                : services.AddCcr().AddHealthChecks().AddCcrReadiness().Services,
+            services => (namesTag ? services.AddHealthChecks().AddCcrReadiness(tag).Services : services).AddCcr(),
             [$"Ccr:LogFolder={Folder}"]);
         await host.StartAsync();
-        HealthCheckService checks = host.Services.GetRequiredService<HealthCheckService>();
-        bool Selects(HealthCheckRegistration one) => how == "by name" ? one.Name == "ccr" : one.Tags.Contains("ready");
 
-        await checks.CheckHealthAsync(Selects);
+        HealthReport report = await host.Services.GetRequiredService<HealthCheckService>()
+            .CheckHealthAsync(check => check.Tags.Contains(tag));
 
-        Assert.Equal([selected], (await checks.CheckHealthAsync(Selects)).Entries.Keys);
-        Assert.Equal(warnings, Seen.Lines("AddCcrReadiness").Length);
+        Assert.Equal(["ccr-ready"], report.Entries.Keys);
+        Assert.Equal(HealthStatus.Healthy, report.Status);
         await host.StopAsync();
     }
 
