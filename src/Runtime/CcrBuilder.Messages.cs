@@ -12,6 +12,30 @@ public sealed partial class CcrBuilder
 
     internal InboxSetup? Inbox { get; private set; }
 
+    internal bool AllowsWolverineOutside { get; private set; }
+
+    internal bool AllowsCapOutside { get; private set; }
+
+    /// <summary>
+    /// Lets a host start whose Wolverine lacks UseCcrTransactions. Its messages then leave even if the Ccr transaction
+    /// that has sent them is rolled back.
+    /// </summary>
+    public CcrBuilder AllowWolverineOutside()
+    {
+        AllowsWolverineOutside = true;
+        return this;
+    }
+
+    /// <summary>
+    /// Lets a host start whose CAP lacks UseCcrTransactions. Its messages then leave even if the Ccr transaction that
+    /// has sent them is rolled back.
+    /// </summary>
+    public CcrBuilder AllowCapOutside()
+    {
+        AllowsCapOutside = true;
+        return this;
+    }
+
     /// <summary>Enables <see cref="CcrRuntime.Outbox"/>. Its tables are created in this database.</summary>
     /// <param name="database">The name of a database that most of the sending transactions change anyway.</param>
     /// <param name="sender">Hands the messages to the broker. Dispose of it after Ccr has stopped.</param>

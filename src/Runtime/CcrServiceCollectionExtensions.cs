@@ -76,6 +76,8 @@ public static class CcrServiceCollectionExtensions
                 { Container = provider },
                 provider.GetService<IHostApplicationLifetime>());
         });
+        services.AddSingleton(
+            provider => new MessageLibraries(services, provider, provider.GetRequiredService<CcrBuilder>()));
         services.AddHostedService<CcrLifetime>();
         services.TryAddSingleton<ICcrRunner>(RuntimeOf);
         services.TryAddSingleton<ICcrOutbox>(provider => RuntimeOf(provider).Outbox);

@@ -28,6 +28,7 @@ public static class CcrCapExtensions
     {
         public void AddServices(IServiceCollection services)
         {
+            MessageLibraries.NoteCap(services);
             services.AddSingleton(new CapDatabase(database))
                 .AddSingleton(typeof(IPostConfigureOptions<>), typeof(StorageConnection<>));
             Decorate<IDispatcher>(services, (provider, create) =>

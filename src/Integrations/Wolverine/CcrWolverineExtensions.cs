@@ -8,7 +8,8 @@ public static class CcrWolverineExtensions
 {
     /// <summary>
     /// Runs each handler in a Ccr transaction, which also has Wolverine's inbox and outbox rows. A message that is
-    /// published in any Ccr transaction is sent after its commit, and never after a rollback.
+    /// published in any Ccr transaction is sent after its commit, and never after a rollback. RabbitMQ's publisher
+    /// confirms are turned on.
     /// </summary>
     /// <remarks>
     /// Use it in place of AutoApplyTransactions. Sagas, and handlers with Wolverine's own transactional middleware or
@@ -20,6 +21,7 @@ public static class CcrWolverineExtensions
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentException.ThrowIfNullOrEmpty(database);
+        MessageLibraries.NoteWolverine(options);
         options.Policies.Add(new HandlerPolicy(database, options));
         options.Policies.Add(new EndpointPolicy());
         options.MetadataRules.Add(new PublishRule(database));

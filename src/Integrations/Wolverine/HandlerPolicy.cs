@@ -26,6 +26,7 @@ internal sealed class HandlerPolicy(string database, WolverineOptions options) :
         _ = container.Services.GetRequiredService<CcrRuntime>().Database(database); // a wrong name fails the start
         ILogger logger = container.Services.GetRequiredService<ILoggerFactory>().CreateLogger("Ccr.Wolverine");
         WolverinePrivateApi.Check(Warn);
+        PublisherConfirms.TurnOn(options.Transports); // here, all transports are added, and none is connected
         rules.ReferenceAssembly(typeof(HandlerPolicy).Assembly);
         HandlerGraph graph = container.Services.GetRequiredService<HandlerGraph>();
         foreach (HandlerChain chain in chains.Where(one => !IsOfWolverine(one.MessageType)))

@@ -21,8 +21,7 @@ public static class WolverineWorker
             options.UseCcrTransactions("orders");
 
             // Without confirms a kill loses the replies that have left the outbox, and not yet reached the broker.
-            options.UseRabbitMq(settings.Broker).DisableDeadLetterQueueing().ConfigureChannelCreation(channel =>
-                channel.PublisherConfirmationsEnabled = channel.PublisherConfirmationTrackingEnabled = true);
+            options.UseRabbitMq(settings.Broker).DisableDeadLetterQueueing();
             options.ListenToRabbitQueue(Queues.Orders).DefaultIncomingMessage<Order>().UseDurableInbox();
             options.PublishMessage<Reply>().ToRabbitQueue(Queues.Replies).UseDurableOutbox();
             options.OnException<DeclinedException>().Discard();

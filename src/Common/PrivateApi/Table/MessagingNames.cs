@@ -10,8 +10,26 @@ internal static class MessagingNames
 {
     private const string EfCore = "Wolverine.EntityFrameworkCore", Frames = $"{EfCore}.Codegen";
     private const string Cap = "DotNetCore.CAP", CapOptions = $"{Cap}.PostgreSqlOptions, {Cap}.PostgreSql";
+    private const string Rabbit = "Wolverine.RabbitMQ";
+    private const string RabbitTransport = $"{Rabbit}.Internal.RabbitMqTransport, {Rabbit}";
+    private const string RabbitChannel = $"{Rabbit}.WolverineRabbitMqChannelOptions, {Rabbit}";
 
     public static readonly List<LibraryUse> Rows = [];
+
+    public static readonly LibraryUse WolverineHost = Rows.Convenience(
+        "Recognizes Wolverine in a host.", "A host that lacks `UseCcrTransactions` starts.");
+
+    public static readonly NamedMember WolverineOptions = WolverineHost.Type("Wolverine.WolverineOptions, Wolverine");
+
+    public static readonly LibraryUse Confirms = Rows.Guarantee(
+        "Turns publisher confirms on.", "Wolverine does not start with Ccr, because messages could be lost.");
+
+    public static readonly NamedMember
+        ChannelOptions = Confirms.Property(RabbitTransport, "ChannelCreationOptions", "Action`1"),
+        Tenants = Confirms.Property(RabbitTransport, "Tenants"),
+        TenantTransport = Confirms.Property($"{Rabbit}.Internal.RabbitMqTenant, {Rabbit}", "Transport"),
+        SendsConfirms = Confirms.Property(RabbitChannel, "PublisherConfirmationsEnabled", "Boolean"),
+        AwaitsConfirms = Confirms.Property(RabbitChannel, "PublisherConfirmationTrackingEnabled", "Boolean");
 
     public static readonly LibraryUse Batches = Rows.Guarantee(
         "Finds the members of a batch.",
@@ -70,6 +88,11 @@ internal static class MessagingNames
         StorageActions.Type($"{Frames}.FlushOutboxAfterCommit, {EfCore}"),
         StorageActions.Type($"{Frames}.ScrapeDomainEvents, {EfCore}"),
     ];
+
+    public static readonly LibraryUse CapHost = Rows.Convenience(
+        "Recognizes CAP in a host.", "A host that lacks `UseCcrTransactions` starts.");
+
+    public static readonly NamedMember CapPublisher = CapHost.Type($"{Cap}.ICapPublisher, {Cap}");
 
     public static readonly LibraryUse CapStorage = Rows.Convenience(
         "Gives CAP's storage the connections of Ccr's database.", "CAP needs a connection string of its own.");
