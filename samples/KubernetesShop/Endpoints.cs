@@ -1,6 +1,6 @@
 using System.Data.Common;
-using System.Transactions;
 using Ccr;
+using Ccr.Client;
 using Ccr.Messaging;
 using Dapper;
 
@@ -25,7 +25,7 @@ internal static class Endpoints
             });
             return Results.Ok();
         }
-        catch (Exception e) when (e is not TransactionInDoubtException)
+        catch (Exception e) when (e is not (CcrOutcomeUnknownException or CcrDamageException)) // nothing has committed
         {
             return Results.Text(e.Message, statusCode: StatusCodes.Status409Conflict);
         }

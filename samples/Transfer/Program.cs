@@ -56,6 +56,11 @@ catch (CcrOutcomeUnknownException e)
     Console.Error.WriteLine($"{e.Message} Ask later: ccrctl show {e.Action}");
     return 4;
 }
+catch (CcrDamageException e)
+{
+    Console.Error.WriteLine(e.Message); // only a part has committed, so a person must repair the accounts
+    return 5;
+}
 
 int Retries() => Math.Max(attempts - 1, 0);
 

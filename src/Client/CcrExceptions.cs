@@ -68,3 +68,13 @@ public sealed class CcrOutcomeUnknownException(AtomicActionId action, string mes
     /// </summary>
     public string? Database { get; init; }
 }
+
+/// <summary>
+/// Heuristic damage: the transaction has committed, but one of its branches has not. Do not repeat the work. An
+/// operator must repair the data.
+/// </summary>
+public sealed class CcrDamageException(string message, IReadOnlyList<Damage> damages) : CcrException(message)
+{
+    /// <summary>The damaged branches.</summary>
+    public IReadOnlyList<Damage> Damages { get; } = damages;
+}

@@ -21,6 +21,7 @@ public sealed partial class CcrRuntime
     /// </param>
     /// <param name="cancellationToken">Rolls the transaction back, unless its commit has begun.</param>
     /// <exception cref="CcrRolledBackException">The commit ended in a rollback.</exception>
+    /// <exception cref="CcrDamageException">It has committed, but not in every branch. Do not repeat it.</exception>
     /// <exception cref="CcrOutcomeUnknownException">
     /// The transaction may have committed. The work was not repeated.
     /// </exception>

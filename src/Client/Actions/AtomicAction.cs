@@ -234,7 +234,8 @@ public sealed class AtomicAction : IAsyncDisposable
 
     /// <summary>Commits the transaction, and throws unless it has committed.</summary>
     /// <param name="cancellationToken">Cancels the wait, but not a commit that was already requested.</param>
-    /// <returns>The outcome, which is always a commit. It lists any heuristic damage.</returns>
+    /// <returns>The outcome, which is always a commit.</returns>
+    /// <exception cref="CcrDamageException">It has committed, but not in every branch. Do not repeat it.</exception>
     /// <exception cref="CcrRolledBackException">The transaction was rolled back instead.</exception>
     /// <exception cref="CcrOutcomeUnknownException">
     /// The transaction is in doubt: it may have committed. Do not repeat the work.
@@ -250,7 +251,7 @@ public sealed class AtomicAction : IAsyncDisposable
     {
         cancellationToken.ThrowIfCancellationRequested();
         return (await CloseWithCallbacksAsync(CloseAnswer.Done, cancellationToken).ConfigureAwait(false))
-            .EnsureCommitted();
+            .EnsureCommitted(this);
     }
 
     /// <summary>Rolls the transaction back. A second call has no effect.</summary>

@@ -14,7 +14,8 @@ public sealed partial class CcrClient
     /// </param>
     /// <param name="options">The retries, their delays and the timeout.</param>
     /// <param name="cancellation">Cancels the work and the waits, but not a commit that was already requested.</param>
-    /// <returns>The outcome, which is always a commit. It lists any heuristic damage.</returns>
+    /// <returns>The outcome, which is always a commit.</returns>
+    /// <exception cref="CcrDamageException">It has committed, but not in every branch. Do not repeat it.</exception>
     /// <exception cref="CcrRolledBackException">The last attempt was rolled back. The message says why.</exception>
     /// <exception cref="CcrOutcomeUnknownException">An attempt may have committed. It was not retried.</exception>
     /// <exception cref="CcrManagerLostException">The manager stayed unreachable. Nothing was committed.</exception>
@@ -23,11 +24,13 @@ public sealed partial class CcrClient
         CcrRetryOptions? options = null, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(work);
+        AtomicAction? last = null;
         return (await CcrRetry.RunAsync(this, servers, UntilRollbackAsync, options, cancellation).ConfigureAwait(false))
-            .Outcome.EnsureCommitted();
+            .Outcome.EnsureCommitted(last);
 
         async Task UntilRollbackAsync(AtomicAction action, CancellationToken caller)
         {
+            last = action;
             using CancellationTokenSource either =
                 CancellationTokenSource.CreateLinkedTokenSource(caller, action.State.Undone);
             try

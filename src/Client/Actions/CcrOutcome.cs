@@ -34,12 +34,31 @@ public sealed record CcrOutcome
     /// </summary>
     public bool IsUnconfirmed { get; }
 
-    /// <summary>Returns this outcome if it is a commit, and throws otherwise.</summary>
+    /// <summary>Returns this outcome if it is a commit without damage, and throws otherwise.</summary>
     /// <exception cref="CcrRolledBackException">The transaction was rolled back.</exception>
-    public CcrOutcome EnsureCommitted() => IsCommitted ? this : throw new CcrRolledBackException(this);
+    /// <exception cref="CcrDamageException">The transaction has committed, but one of its branches has not.</exception>
+    public CcrOutcome EnsureCommitted() => EnsureCommitted(action: null);
 
     /// <inheritdoc/>
     public override string ToString() => IsCommitted ? "committed" : $"rolled back: {Refusal!.Text}";
+
+    /// <inheritdoc cref="EnsureCommitted()"/>
+    internal CcrOutcome EnsureCommitted(AtomicAction? action) =>
+        !IsCommitted ? throw new CcrRolledBackException(this)
+        : Damages.Count > 0 ? throw new CcrDamageException(DescribeDamage(action), Damages)
+        : this;
+
+    /// <summary>The message about this outcome's damage. With the transaction, it also says who has a record.</summary>
+    internal string DescribeDamage(AtomicAction? action)
+    {
+        string kept = action is null ? ""
+            : action.AtManager.IsUnknown
+                ? " The manager could not be notified, and has no record of this: save this message."
+            : " The manager keeps this record ('ccrctl list --held') until an operator forgets it.";
+        return $"{action?.Id.ToString() ?? "The transaction"} {(IsCommitted ? "committed" : "was rolled back")}, but "
+            + "not at every participant (heuristic outcome): "
+            + $"{string.Join("; ", Damages.Select(damage => $"{damage.Text} ({damage.Taken})"))}.{kept}";
+    }
 
     /// <summary>The same, with damage that this application saw itself.</summary>
     internal CcrOutcome With(IReadOnlyList<Damage> damages) =>

@@ -5,13 +5,13 @@ namespace Ccr.Client;
 /// <summary>The result of <see cref="CcrRetry.RunAsync"/>.</summary>
 /// <param name="Outcome">The outcome of the last attempt.</param>
 /// <param name="Refusals">Why the earlier attempts were rolled back.</param>
-public sealed record CcrRetryResult(CcrOutcome Outcome, IReadOnlyList<Refusal> Refusals)
+internal sealed record CcrRetryResult(CcrOutcome Outcome, IReadOnlyList<Refusal> Refusals)
 {
     /// <summary>The number of retries.</summary>
     public int Retries => Refusals.Count;
 }
 
-/// <summary>The options of <see cref="CcrRetry"/>.</summary>
+/// <summary>The options of <see cref="CcrClient.RunAsync"/>.</summary>
 public sealed record CcrRetryOptions
 {
     /// <summary>
@@ -48,7 +48,7 @@ public sealed record CcrRetryOptions
 /// unreachable node. An unknown outcome or a partial commit is never retried. It returns a rollback as a result, which
 /// must be checked. <see cref="CcrClient.RunAsync"/> throws instead.
 /// </summary>
-public static class CcrRetry
+internal static class CcrRetry
 {
     private static readonly CcrRetryOptions Defaults = new();
 
@@ -65,7 +65,7 @@ public static class CcrRetry
     /// <returns>The outcome of the last attempt. Nothing was committed unless its <c>IsCommitted</c> is true.</returns>
     /// <exception cref="CcrOutcomeUnknownException">An attempt may have committed. It was not retried.</exception>
     /// <exception cref="CcrManagerLostException">The manager stayed unreachable. Nothing was committed.</exception>
-    public static async Task<CcrRetryResult> RunAsync(
+    internal static async Task<CcrRetryResult> RunAsync(
         CcrClient client, IReadOnlyList<string> servers, Func<AtomicAction, CancellationToken, Task> work,
         CcrRetryOptions? options = null, CancellationToken cancellation = default)
     {

@@ -43,9 +43,9 @@ internal static class TransientErrors
     public static bool ForbidsRetry(Exception error) =>
         AttemptVerdict.Of(FailedAttempt.Of(error)).Step == NextStep.NeverRetry;
 
-    /// <summary>True if a request to a service may have taken effect outside the transaction.</summary>
+    /// <summary>True if a request may have taken effect outside the transaction, or a part of it committed.</summary>
     public static bool HasEffectOutside(Exception error) => CausesOf(error).Any(
-        static cause => cause is CcrRefusedException { Refusal.Code: RefusalCode.EffectOutside }
+        static cause => cause is CcrDamageException or CcrRefusedException { Refusal.Code: RefusalCode.EffectOutside }
             or CcrRolledBackException { Outcome.Refusal.Code: RefusalCode.EffectOutside });
 
     /// <summary>True if a retry would add to an overload.</summary>

@@ -13,7 +13,7 @@ namespace Ccr.Resources.Files;
 /// </summary>
 /// <remarks>
 /// Every method throws <see cref="CcrRefusedException"/> if the Server rejects the request. Retry the victim of a
-/// deadlock as a new transaction (<see cref="CcrRetry"/>). A lost response makes the transaction rollback-only. A call
+/// deadlock as a new transaction (CcrClient.RunAsync). A lost response makes the transaction rollback-only. A call
 /// takes effect wholly or not at all. Calls of one transaction for one file run in the order in which they were made.
 /// </remarks>
 public sealed class CcrFiles : IAsyncDisposable

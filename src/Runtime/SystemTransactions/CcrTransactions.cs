@@ -179,7 +179,7 @@ public sealed class CcrTransactions : IAsyncDisposable
 
     internal void Report(AtomicAction action, CcrOutcome outcome)
     {
-        Lines.Write(LogLevel.Error, ErrorMessages.Damage(action, outcome));
+        Lines.Write(LogLevel.Error, outcome.DescribeDamage(action));
         try
         {
             Damaged?.Invoke(this, new CcrDamagedEventArgs(action.Id, outcome.IsCommitted, outcome.Damages));

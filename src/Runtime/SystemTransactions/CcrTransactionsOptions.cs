@@ -13,12 +13,6 @@ public sealed record CcrTransactionsOptions
     public ILoggerFactory? LoggerFactory { get; init; }
 
     /// <summary>
-    /// With managed connections, a commit with heuristic damage throws <c>TransactionInDoubtException</c>. Otherwise
-    /// the damage is logged and raises an event.
-    /// </summary>
-    public bool ThrowOnDamage { get; init; }
-
-    /// <summary>
     /// With managed connections and <c>Decided</c>, a scope returns once the decision is durable. The next statement
     /// may not see the changes yet.
     /// </summary>

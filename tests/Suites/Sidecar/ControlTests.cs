@@ -45,6 +45,14 @@ public sealed class ControlTests(Servers servers) : SidecarTest(servers)
     }
 
     [Fact]
+    public void A_commit_with_damage_is_unknown()
+    {
+        ControlReply reply = ControlSocket.ReplyTo(new Client.CcrDamageException("Only orders has committed.", []));
+
+        Assert.Equal(("unknown", "Only orders has committed."), (reply.State, reply.Error));
+    }
+
+    [Fact]
     public async Task A_long_line_is_refused()
     {
         using ProgramTransaction transaction = await ProgramTransaction.BeginAsync(Shop, new('x', 5_000));

@@ -131,16 +131,4 @@ internal static class ErrorMessages
         $"A TransactionScope has several connections that enlisted by themselves, one of them to {database}. They "
         + "commit without Ccr, so nothing recovers them after a crash. Register the contexts with UseCcr, or call "
         + "Assist directly after creating the scope. This is logged once.";
-
-    public static string Damage(AtomicAction action, CcrOutcome outcome)
-    {
-        string how = outcome.IsCommitted ? "committed" : "was rolled back";
-        string kept = action.AtManager.IsUnknown
-            ? "The manager could not be notified, and has no record of this: save this message."
-            : "The manager keeps this record ('ccrctl list --held') until an operator forgets it.";
-        return $"{action.Id} {how}, but not at every participant (heuristic outcome): "
-            + $"{string.Join("; ", outcome.Damages.Select(TextOf))}. {kept}";
-    }
-
-    private static string TextOf(Damage damage) => $"{damage.Text} ({damage.Taken})";
 }

@@ -42,7 +42,7 @@ internal sealed class ManagedCommit(CcrTransactions owner, ScopeAction scope, Sc
                 return false;
             }
 
-            answer.Ended(outcome);
+            Answer(outcome);
         }
         catch (CcrOutcomeUnknownException e)
         {
@@ -90,7 +90,8 @@ internal sealed class ManagedCommit(CcrTransactions owner, ScopeAction scope, Sc
         }
         catch (CcrOutcomeUnknownException e)
         {
-            return await new ScopeOutcomeQuery(owner, scope.Action.Id).AskAsync(e.Message).ConfigureAwait(false);
+            return await new ScopeOutcomeQuery(owner, scope.Action.Id).AskAsync(e.Message, answer.InDoubt)
+                .ConfigureAwait(false);
         }
         catch (Exception e)
         {
@@ -106,9 +107,9 @@ internal sealed class ManagedCommit(CcrTransactions owner, ScopeAction scope, Sc
         if (outcome.Damages.Count > 0)
         {
             owner.Report(scope.Action, outcome);
-            if (outcome.IsCommitted && owner.Options.ThrowOnDamage)
+            if (outcome.IsCommitted)
             {
-                answer.Damaged(new CcrDamageException(ErrorMessages.Damage(scope.Action, outcome), outcome.Damages));
+                answer.Damaged(new CcrDamageException(outcome.DescribeDamage(scope.Action), outcome.Damages));
                 return;
             }
         }

@@ -15,7 +15,9 @@ internal sealed class ScopeOutcomeQuery(CcrTransactions owner, AtomicActionId ac
     private static readonly TimeSpan LogEvery = TimeSpan.FromSeconds(60);
 
     /// <summary>Returns the outcome. Returns null if it can never be learned, and the scope then stays open.</summary>
-    public async ValueTask<CcrOutcome?> AskAsync(string last)
+    /// <param name="last">Why the outcome is unknown.</param>
+    /// <param name="inDoubt">Ends the scope instead, if the manager has recorded damage in place of an outcome.</param>
+    public async ValueTask<CcrOutcome?> AskAsync(string last, Action<CcrOutcomeUnknownException>? inDoubt = null)
     {
         TimeProvider time = owner.Options.Time;
         Backoff backoff = new(PauseMin, PauseMax, time);
@@ -35,7 +37,15 @@ internal sealed class ScopeOutcomeQuery(CcrTransactions owner, AtomicActionId ac
                 if (response.Outcome is Outcome.Committed or Outcome.RolledBack)
                 {
                     owner.Log($"The outcome of {action} is known: {response.Outcome}.");
-                    return response.Outcome == Outcome.Committed ? CcrOutcome.Committed([], asked: true) : RolledBack;
+                    return response.Outcome == Outcome.Committed
+                        ? CcrOutcome.Committed(response.Damages, asked: true)
+                        : RolledBack.With(response.Damages);
+                }
+
+                if (inDoubt is not null && response is { Outcome: Outcome.Forgotten, Damages: [{ } damage, ..] })
+                {
+                    inDoubt(new(action, $"The outcome of {action} is unknown, with heuristic damage. {damage.Text}"));
+                    return null;
                 }
             }
             catch (CcrRefusedException e) when (e.Refusal.Code == RefusalCode.UnknownAction)

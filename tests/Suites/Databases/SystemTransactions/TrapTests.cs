@@ -116,10 +116,10 @@ public sealed class TrapTests(ScopeFixture fixture)
     }
 
     [Fact]
-    public async Task Damage_is_told_and_thrown_where_that_is_wanted()
+    public async Task Damage_is_told_and_thrown()
     {
         List<CcrDamagedEventArgs> told = [];
-        await using CcrTransactions ccr = fixture.New(new CcrTransactionsOptions { ThrowOnDamage = true });
+        await using CcrTransactions ccr = fixture.New();
         ccr.Damaged += (_, e) => told.Add(e);
         int row = fixture.NewRow();
         TransactionScope scope = Scope();

@@ -25,7 +25,7 @@ public sealed class TrueOutcomeTests
         await using AtomicAction action = await client.TransOpenAsync(["bank"]);
 
         string told = end == DoneOutcome.Mix
-            ? Assert.Single((await action.CommitAsync()).Damages).Text
+            ? (await Assert.ThrowsAsync<CcrDamageException>(() => action.CommitAsync())).Message
             : (await Assert.ThrowsAsync<CcrOutcomeUnknownException>(() => action.CommitAsync())).Message;
 
         Assert.Contains("half is booked", told, StringComparison.Ordinal);

@@ -51,6 +51,26 @@ public sealed class ClientRunTests : IAsyncLifetime
         Assert.Equal((code, runs), (e.Outcome.Refusal!.Code, _refusals));
     }
 
+    [Theory]
+    [InlineData("RunAsync")]
+    [InlineData("CommitAsync")]
+    [InlineData("EnsureCommitted")]
+    public async Task A_commit_with_damage_throws_and_is_not_repeated(string way)
+    {
+        int commits = 0;
+        _resource.OnOnePhase = _ => new(new BranchEnd(DoneOutcome.Mix, $"Half of commit {++commits} is missing."));
+
+        CcrDamageException e = await Assert.ThrowsAsync<CcrDamageException>(async () => _ = way switch
+        {
+            "RunAsync" => await _client.RunAsync(Servers, (_, _) => Task.CompletedTask, Twice),
+            "CommitAsync" => await (await _client.TransOpenAsync(Servers)).CommitAsync(),
+            _ => (await (await _client.TransOpenAsync(Servers)).TransCloseAsync()).EnsureCommitted(),
+        });
+
+        Assert.Contains("Half of commit 1 is missing.", e.Message, StringComparison.Ordinal);
+        Assert.Equal((DamageKind.Mix, false, 1), (Assert.Single(e.Damages).Kind, e.IsTransient, commits));
+    }
+
     [Fact]
     public async Task It_throws_if_the_Server_does_not_commit()
     {

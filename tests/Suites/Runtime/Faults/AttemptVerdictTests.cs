@@ -45,6 +45,7 @@ public sealed class AttemptVerdictTests(Servers servers, ITestOutputHelper outpu
         outcome unknown       |              | never    | never   | never    | Interrupted
         in doubt              |              | never    | never   | never    | Interrupted
         partial commit        |              | never    | never   | never    | Conflict
+        commit with damage    |              | never    | never   | never    | EffectOutside
         stale state           |              | never    | never   | never    | Conflict
         effect outside        |              | never    | never   | never    | EffectOutside
         own error             | overload     | budget   | -       | never    | -
@@ -113,6 +114,7 @@ public sealed class AttemptVerdictTests(Servers servers, ITestOutputHelper outpu
         "outcome unknown" => new CcrOutcomeUnknownException(default!, "", Server("57P01")),
         "in doubt" => new TransactionInDoubtException(),
         "partial commit" => Deadlocked(new Damage(default!, default!, DamageKind.Mix, DamageTaken.Committed, "")),
+        "commit with damage" => new CcrDamageException("", []),
         "stale state" => new StaleStateException("", Server("40001")),
         "effect outside" => new CcrRefusedException(new(RefusalCode.EffectOutside, ""), Server("57P01")),
         _ => throw new ArgumentOutOfRangeException(nameof(name), name, null),

@@ -46,7 +46,9 @@ internal sealed class Workload(Deployment world, Replica replica, CcrRuntime ccr
         }
         catch (Exception e) when (IsExpected(e))
         {
-            call.Told = e is CcrOutcomeUnknownException or TransactionInDoubtException ? Told.Unknown : Told.RolledBack;
+            call.Told = e is CcrDamageException ? Told.Committed
+                : e is CcrOutcomeUnknownException or TransactionInDoubtException ? Told.Unknown
+                : Told.RolledBack;
             why = $"{e.GetType().Name}: {e.Message}";
         }
 

@@ -1,4 +1,3 @@
-using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -14,13 +13,6 @@ public sealed class CcrDamagedEventArgs(AtomicActionId action, bool isCommitted,
     /// <summary>True if the other branches committed.</summary>
     public bool IsCommitted { get; } = isCommitted;
 
-    /// <summary>The damaged branches.</summary>
-    public IReadOnlyList<Damage> Damages { get; } = damages;
-}
-
-/// <summary>Heuristic damage: a scope committed, but one of its branches did not.</summary>
-public sealed class CcrDamageException(string message, IReadOnlyList<Damage> damages) : CcrException(message)
-{
     /// <summary>The damaged branches.</summary>
     public IReadOnlyList<Damage> Damages { get; } = damages;
 }
