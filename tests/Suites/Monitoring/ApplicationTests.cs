@@ -14,7 +14,6 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 using Npgsql;
 using OpenTelemetry.Metrics;
 
@@ -74,23 +73,25 @@ public sealed class ApplicationTests : IDisposable
     }
 
     [Fact]
-    public async Task Startup_warns_of_each_console_that_any_login_opens()
+    public async Task A_console_that_any_login_opens_is_forbidden_unless_declared()
     {
         await using WebApplication app = Build("Production", ccr => ccr.UseLog(_scratch.FullName));
-        using LogRecorder warnings = new(LogLevel.Warning);
-        app.Services.GetRequiredService<ILoggerFactory>().AddProvider(warnings);
+        app.MapCcrConsole("/named").RequireAuthorization("users");
         app.MapCcrConsole("/bare").RequireAuthorization();
         app.MapGroup("/account").RequireAuthorization().MapCcrConsole();
         app.MapCcrConsole("/login").RequireAuthorization(policy => policy.RequireAuthenticatedUser());
         app.MapGroup("/admin").RequireAuthorization().MapCcrConsole()
             .RequireAuthorization(policy => policy.RequireRole("operator"));
-        app.MapCcrConsole("/closed");
+        app.MapCcrConsole("/all").AllowAllUsers();
         await app.StartAsync();
 
-        Assert.Equal(
-            ["/account/ccr/", "/bare/", "/login/"],
-            warnings.Records.Where(one => one.Id.Id == 1470).Select(one => one.Message.Split(' ')[4]).Order());
-        Assert.Equal(HttpStatusCode.OK, await StatusAsync(app, "/bare/"));
+        foreach (string console in (string[])["/named", "/bare", "/account/ccr", "/login"])
+        {
+            Assert.Equal(HttpStatusCode.Forbidden, await StatusAsync(app, $"{console}/api/state"));
+        }
+
+        Assert.Equal(HttpStatusCode.OK, await StatusAsync(app, "/admin/ccr/api/state", "Role", "operator"));
+        Assert.Equal(HttpStatusCode.OK, await StatusAsync(app, "/all/api/state"));
         await app.StopAsync();
     }
 
@@ -212,6 +213,7 @@ public sealed class ApplicationTests : IDisposable
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new() { EnvironmentName = environment });
         builder.WebHost.UseKestrelCore().UseUrls("http://127.0.0.1:0");
         builder.Services.AddRouting().AddAuthorization().AddCcr(ccr => configure(ccr.UseName("shop")));
+        builder.Services.AddAuthorizationBuilder().AddPolicy("users", policy => policy.RequireAuthenticatedUser());
         builder.Services.AddSingleton<IConsoleSection, NamesWithMarkup>();
         builder.Services.AddSingleton<IAuthorizationMiddlewareResultHandler, PlainRefusal>();
         builder.Services.AddSingleton(_ =>

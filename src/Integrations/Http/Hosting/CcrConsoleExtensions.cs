@@ -14,7 +14,7 @@ public static class CcrConsoleExtensions
 
     /// <summary>
     /// Maps the read-only console. Call RequireAuthorization with a policy for operators on the result. Without that,
-    /// it responds only in the Development environment, and only over loopback.
+    /// or if the policy needs only a login, it responds only in the Development environment, and only over loopback.
     /// </summary>
     /// <exception cref="InvalidOperationException">AddCcr was not called.</exception>
     public static IEndpointConventionBuilder MapCcrConsole(
@@ -27,18 +27,23 @@ public static class CcrConsoleExtensions
             throw new InvalidOperationException("MapCcrConsole needs services.AddCcr().");
         }
 
-        IEndpointConventionBuilder console = endpoints
+        return endpoints
             .MapMethods($"{pattern.TrimEnd('/')}/{{**{PathValue}}}", ["GET", "HEAD"], RespondAsync)
             .WithDisplayName("Ccr console");
-        console.Finally(new ConsoleAccess(endpoints.ServiceProvider).WarnIfOpen);
-        return console;
     }
+
+    /// <summary>
+    /// Opens the console of <see cref="MapCcrConsole"/> to every signed-in user. The console can show the data of any
+    /// user, so call this only if all users are operators.
+    /// </summary>
+    public static IEndpointConventionBuilder AllowAllUsers(this IEndpointConventionBuilder console) =>
+        console.RequireAuthorization().WithMetadata(ConsoleAccess.AllUsers);
 
     private static async Task RespondAsync(HttpContext context)
     {
         string path = context.GetRouteValue(PathValue) as string ?? "";
         string whole = (context.Request.PathBase + context.Request.Path).ToUriComponent();
-        EndpointResponse? response = ConsoleAccess.Refuse(context);
+        EndpointResponse? response = await ConsoleAccess.RefuseAsync(context).ConfigureAwait(false);
         if (response is null && path.Length == 0 && !whole.EndsWith('/'))
         {
             // The page's links are relative, so its URL needs a final slash. The redirect is relative too, because a

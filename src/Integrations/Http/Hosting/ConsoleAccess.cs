@@ -2,32 +2,56 @@ using System.Net;
 using Ccr.Client.Watching;
 using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Authorization.Infrastructure;
-using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Options;
 
 namespace Ccr.Http;
 
 /// <summary>Decides who may see an application's console.</summary>
-internal sealed class ConsoleAccess(IServiceProvider services)
+internal static class ConsoleAccess
 {
-    private bool _hasWarned;
+    private const string NoPolicy =
+        "The Ccr console needs an authorization policy, except over loopback in development: call "
+        + "MapCcrConsole().RequireAuthorization(POLICY), without AllowAnonymous. A container's published port "
+        + "is not loopback: use a policy, the host's network, or 'kubectl port-forward'.";
+
+    private const string OnlyLogin =
+        "The policy of the Ccr console admits every signed-in user, and the console can show other users' data. Pass "
+        + "RequireAuthorization a policy that only operators meet. If all users are operators, call "
+        + "MapCcrConsole().AllowAllUsers().";
+
+    /// <summary>The metadata of AllowAllUsers.</summary>
+    public static object AllUsers { get; } = new();
 
     /// <summary>
     /// Returns a 403 response, or null if access is allowed. Authorization metadata is enough, because ASP.NET Core
     /// itself fails a request whose metadata no middleware has checked.
     /// </summary>
-    public static EndpointResponse? Refuse(HttpContext context)
+    public static async Task<EndpointResponse?> RefuseAsync(HttpContext context)
     {
-        if (IsAuthorized(context.GetEndpoint()!.Metadata))
-        {
-            return null;
-        }
+        EndpointMetadataCollection metadata = context.GetEndpoint()!.Metadata;
+        string? why = metadata.GetMetadata<IAuthorizeData>() is null || metadata.Any(one => one is IAllowAnonymous)
+            ? NoPolicy
+            : metadata.Contains(AllUsers) || await NeedsMoreThanLoginAsync(context, metadata).ConfigureAwait(false)
+            ? null
+            : OnlyLogin;
+        return why is null || IsLocalDevelopment(context) ? null : EndpointResponse.Text(403, why);
+    }
 
+    /// <summary>Combines the policies as the authorization middleware does, so a custom provider counts too.</summary>
+    private static async Task<bool> NeedsMoreThanLoginAsync(HttpContext context, EndpointMetadataCollection metadata)
+    {
+        AuthorizationPolicy? policy = await AuthorizationPolicy.CombineAsync(
+            context.RequestServices.GetRequiredService<IAuthorizationPolicyProvider>(),
+            metadata.GetOrderedMetadata<IAuthorizeData>(), metadata.GetOrderedMetadata<AuthorizationPolicy>())
+            .ConfigureAwait(false);
+        return metadata.GetOrderedMetadata<IAuthorizationRequirementData>().SelectMany(data => data.GetRequirements())
+            .Concat(policy?.Requirements ?? []).Any(one => one is not DenyAnonymousAuthorizationRequirement);
+    }
+
+    private static bool IsLocalDevelopment(HttpContext context)
+    {
         // Only localhost and IP addresses are accepted. Any other host name may belong to a web page whose name
         // resolves to this machine (DNS rebinding).
         string host = context.Request.Host.Host;
@@ -36,47 +60,10 @@ internal sealed class ConsoleAccess(IServiceProvider services)
 
         // A forwarded header can replace the client's address, but not the server's.
         return isLocalName && IsLocal(context.Connection.RemoteIpAddress) && IsLocal(context.Connection.LocalIpAddress)
-            && context.RequestServices.GetRequiredService<IHostEnvironment>().IsDevelopment()
-            ? null
-            : EndpointResponse.Text(
-                403, "The Ccr console needs an authorization policy, except over loopback in development: call "
-                + "MapCcrConsole().RequireAuthorization(POLICY), without AllowAnonymous. A container's published port "
-                + "is not loopback: use a policy, the host's network, or 'kubectl port-forward'.");
+            && context.RequestServices.GetRequiredService<IHostEnvironment>().IsDevelopment();
     }
-
-    /// <summary>
-    /// Warns if every authenticated user may see the console. Called whenever the endpoint is built, which the
-    /// authorization middleware does at startup.
-    /// </summary>
-    public void WarnIfOpen(EndpointBuilder endpoint)
-    {
-        if (!_hasWarned && IsAuthorized(endpoint.Metadata) && endpoint.Metadata.All(RequiresOnlyLogin)
-            && services.GetService<ILoggerFactory>() is { } loggers)
-        {
-            _hasWarned = true;
-            string route = (endpoint as RouteEndpointBuilder)?.RoutePattern.RawText ?? "";
-            CcrService.ConsoleOpenToAllUsers(loggers.CreateLogger("Ccr"), route[..(route.LastIndexOf('/') + 1)]);
-        }
-    }
-
-    private static bool IsAuthorized(IEnumerable<object> metadata) =>
-        metadata.Any(one => one is IAuthorizeData) && !metadata.Any(one => one is IAllowAnonymous);
 
     /// <summary>True for loopback, and for no address, as with a Unix socket or an in-memory test server.</summary>
     private static bool IsLocal(IPAddress? address) =>
         address is null || IPAddress.IsLoopback(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address);
-
-    private bool RequiresOnlyLogin(object? metadata) => metadata switch
-    {
-        null or IAuthorizationRequirementData => false, // null: only a custom provider knows the policy
-        AuthorizationPolicy policy => policy.Requirements.All(one => one is DenyAnonymousAuthorizationRequirement),
-        IAuthorizeData data => string.IsNullOrWhiteSpace(data.Roles) && RequiresOnlyLogin(PolicyOf(data.Policy)),
-        _ => true,
-    };
-
-    private AuthorizationPolicy? PolicyOf(string? name)
-    {
-        AuthorizationOptions? options = services.GetService<IOptions<AuthorizationOptions>>()?.Value;
-        return string.IsNullOrWhiteSpace(name) ? options?.DefaultPolicy : options?.GetPolicy(name);
-    }
 }

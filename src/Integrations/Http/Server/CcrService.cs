@@ -194,15 +194,6 @@ public sealed partial class CcrService : IHostedService, IBranchResource, IAsync
     /// <inheritdoc/>
     IReadOnlyList<FoundBranch> IBranchResource.Found() => [];
 
-    // A second file with log messages would make the build irreproducible.
-    /// <summary>Every signed-in user can read the console.</summary>
-    /// <remarks>Require a policy for operators. Do not ignore it if customers can sign in.</remarks>
-    [LoggerMessage(
-        1470, LogLevel.Warning,
-        "The Ccr console at {Path} admits every signed-in user. Pass RequireAuthorization a policy that only "
-        + "operators meet.")]
-    internal static partial void ConsoleOpenToAllUsers(ILogger logger, string path);
-
     /// <summary>A service reports on its session with the manager.</summary>
     [LoggerMessage(1020, LogLevel.Information, "{Line}")]
     private static partial void ServiceSession(ILogger logger, string line);
