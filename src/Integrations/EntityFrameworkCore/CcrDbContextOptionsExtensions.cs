@@ -17,8 +17,8 @@ public static class CcrDbContextOptionsExtensions
     /// </summary>
     /// <param name="options">Options with a provider: call UseNpgsql() or UseMySql(version) first.</param>
     /// <param name="database">
-    /// For example CcrRuntime.Database("orders"). It replaces a connection string that the provider was given before.
-    /// A later choice of database replaces it in turn.
+    /// For example CcrRuntime.Database("orders"). A connection string that the provider was given before must name the
+    /// same database and user. A later choice of database replaces this one.
     /// </param>
     /// <exception cref="InvalidOperationException">No relational provider was chosen before.</exception>
     public static DbContextOptionsBuilder UseCcr(this DbContextOptionsBuilder options, XaDatabase database)

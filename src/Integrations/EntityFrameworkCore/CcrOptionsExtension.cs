@@ -5,6 +5,7 @@ using Ccr.Resources.Xa;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.EntityFrameworkCore.Storage;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Ccr.EntityFrameworkCore;
@@ -26,7 +27,7 @@ internal sealed class CcrOptionsExtension(XaDatabase database) : IDbContextOptio
 
     public JoiningDataSource Source { get; } = JoiningDataSource.Of(database);
 
-    /// <summary>True if the provider was given another database before UseCcr.</summary>
+    /// <summary>True if the provider was given another database, user or session setting before UseCcr.</summary>
     public bool ReplacesAnother { get; private init; }
 
     /// <inheritdoc/>
@@ -39,13 +40,15 @@ internal sealed class CcrOptionsExtension(XaDatabase database) : IDbContextOptio
         XaDatabase database, RelationalOptionsExtension provider, IDbContextOptions options)
     {
         CcrOptionsExtension cached = Known.GetValue(database, static one => new(one));
-        string? earlier = ContextConnection.SourceIn(provider)?.ConnectionString ?? provider.ConnectionString
+        DbDataSource? source = ContextConnection.SourceIn(provider);
+        string? earlier = source?.ConnectionString ?? Resolve(provider.ConnectionString, options)
             ?? (provider.Connection == options.FindExtension<CcrOptionsExtension>()?.Placeholder
                 ? null
                 : provider.Connection?.ConnectionString);
         try
         {
-            return string.IsNullOrWhiteSpace(earlier) || cached.Source.Find(earlier) == cached.Source
+            return string.IsNullOrWhiteSpace(earlier) || (cached.Source.Find(earlier) == cached.Source
+                && !ProviderDataSource.LosesInitializer(source, cached.Source))
                 ? cached
                 : cached.Replacing;
         }
@@ -85,6 +88,15 @@ internal sealed class CcrOptionsExtension(XaDatabase database) : IDbContextOptio
                 "UseCcr adds services to EF Core, which UseInternalServiceProvider prevents: remove that call.");
         }
     }
+
+    /// <summary>EF Core looks a string of the form Name=KEY up in the configuration.</summary>
+    private static string? Resolve(string? text, IDbContextOptions options) =>
+        text?.Split('=', StringSplitOptions.TrimEntries) is [string keyword, string key]
+        && keyword.Equals("Name", StringComparison.OrdinalIgnoreCase)
+        && options.FindExtension<CoreOptionsExtension>()?.ApplicationServiceProvider?.GetService<IConfiguration>()
+            is { } configuration
+            ? configuration[key] ?? configuration.GetConnectionString(key)
+            : text;
 
     private static CcrOptionsExtension Of(IServiceProvider context) =>
         context.GetRequiredService<IDbContextOptions>().FindExtension<CcrOptionsExtension>()!;

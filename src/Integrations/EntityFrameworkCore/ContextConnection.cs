@@ -24,7 +24,7 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
     private DbDataSource? _laterSource;
     private JoiningConnection? _joining;
 
-    /// <summary>A later connection string in the options that differs from Ccr's only in its user.</summary>
+    /// <summary>A later string in the options that differs from Ccr's only in its user or time zone.</summary>
     private string? _withOtherUser;
 
     /// <summary>True if the provider was given a connection string, a connection or a source after UseCcr.</summary>
@@ -63,9 +63,12 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
         }
 
         ProviderDataSource.Check(_provider, source);
-        if (_ccr.ReplacesAnother && !HasLaterChoice && _ccr.IsFirst(nameof(ContextLog.ConnectionStringReplaced)))
+        if (_ccr.ReplacesAnother && !HasLaterChoice)
         {
-            ContextLog.ConnectionStringReplaced(Logger, connection.Context.GetType().Name, Home.Database.Name);
+            throw new InvalidOperationException(
+                $"The provider of {connection.Context.GetType().Name} was given another server, database, user or "
+                + $"session setting than {Home.Database.Name} has, and UseCcr would replace that. Remove the "
+                + "provider's connection string, as in UseNpgsql().UseCcr(...), or give the same one to Ccr.");
         }
 
         // Interceptors are called when EF Core first needs the connection. The tenant may not be known before that.
@@ -177,17 +180,9 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
     private JoiningConnection Create()
     {
         _joining = JoiningConnection.ForContext(_laterSource as JoiningDataSource ?? Home, OnUnmanagedOpen, IsKeptOpen);
-        _joining.OtherUser = _withOtherUser is null ? null : (_withOtherUser, WarnOfReplacedUser);
+        _joining.OtherUser = _withOtherUser;
         _joining.Initialize = Home.Database.Outcomes is null ? null : EfCorePrivateApi.InitializerOf(_connection!);
         return _joining;
-    }
-
-    private void WarnOfReplacedUser()
-    {
-        if (_ccr.IsFirst(nameof(ContextLog.UserReplaced)))
-        {
-            ContextLog.UserReplaced(Logger, _connection!.Context.GetType().Name, Home.Database.Name);
-        }
     }
 
     private bool IsKeptOpen() => EfCorePrivateApi.IsKeptOpen(_connection);

@@ -15,23 +15,6 @@ internal static partial class ContextLog
     public static partial void ContextNotManaged(
         ILogger logger, string context, string database, string OutsideTransaction);
 
-    /// <summary><c>UseCcr</c> has replaced a connection string for another database.</summary>
-    /// <remarks>Remove the provider's string. Do not assume that the provider's string applies.</remarks>
-    [LoggerMessage(
-        1031, LogLevel.Warning,
-        "{Context} works in {Database}, because UseCcr comes last. The connection string that the provider was given "
-        + "before names another server, database, user or search path. Remove it, or give it to Ccr.")]
-    public static partial void ConnectionStringReplaced(ILogger logger, string context, string database);
-
-    /// <summary>A context's later connection string has another user, which transactions do not use.</summary>
-    /// <remarks>Remove that string. Do not rely on that user's rights in a transaction.</remarks>
-    [LoggerMessage(
-        1032, LogLevel.Warning,
-        "{Context} has a connection string after UseCcr that names {Database} with another user. In a transaction it "
-        + "works as Ccr's user, and outside as that one. Remove the string, for example from OnConfiguring. To work "
-        + "in a tenant's role, use SET ROLE.")]
-    public static partial void UserReplaced(ILogger logger, string context, string database);
-
     /// <summary>A <c>ConnectionCreated</c> interceptor needs the driver's class.</summary>
     /// <remarks>Use <c>DbConnection</c> there. Do not expect it to see transactions.</remarks>
     [LoggerMessage(

@@ -139,13 +139,6 @@ internal sealed class DriverDatabaseCreator(
     private void BeforeDelete()
     {
         DbDataSource? pool = (Dependencies.Connection.DbConnection as JoiningConnection)?.Pool;
-        if (ccr.ReplacesAnother && pool == ccr.Database.Source)
-        {
-            throw new InvalidOperationException(
-                $"The provider was given one database, and UseCcr another ({ccr.Database.Name}), so nothing was "
-                + "dropped. Remove the provider's connection string, or give the same one to Ccr.");
-        }
-
         ccr.Database.Outcomes?.CheckAgain();
 
         // The provider for PostgreSQL clears only the pools that it knows, and Ccr's is not among them.

@@ -1,3 +1,4 @@
+using System.Data.Common;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
@@ -16,8 +17,20 @@ internal static class ProviderDataSource
 {
     private static readonly ConditionalWeakTable<Delegate, JoiningDataSource> Accepted = [];
 
+    /// <summary>True if the given data source has an initializer that Ccr's, which replaces it, lacks.</summary>
+    public static bool LosesInitializer(DbDataSource? given, JoiningDataSource source) => given is not null
+        && DriverInternals.HasInitializer(given) && !DriverInternals.HasInitializer(source.Database.Source);
+
     public static void Check(RelationalOptionsExtension provider, JoiningDataSource source)
     {
+        if (LosesInitializer(ContextConnection.SourceIn(provider), source))
+        {
+            throw new InvalidOperationException(
+                "The provider's data source has a connection initializer, but UseCcr takes its connections from the "
+                + $"data source of {source.Database.Name}. Move that code to the argument 'configure' of "
+                + "AddPostgreSql.");
+        }
+
         if (EfCoreNames.ConfigureSource.ValueOf(provider) is not Delegate configure
             || (Accepted.TryGetValue(configure, out JoiningDataSource? known) && known == source))
         {

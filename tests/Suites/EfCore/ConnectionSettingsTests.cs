@@ -63,17 +63,47 @@ public sealed class ConnectionSettingsTests(Server server)
         Assert.Single(shop.Warnings, Notice);
     }
 
-    [Fact]
-    public async Task A_later_string_with_another_user_joins_with_a_warning_and_applies_outside()
+    [Theory]
+    [InlineData("Username=ccr", "current_user", "ccr")]
+    [InlineData("Timezone=Asia/Tokyo", "current_setting('timezone')", "Asia/Tokyo")]
+    public async Task A_later_string_with_another_user_or_time_zone_applies_outside_and_cannot_join(
+        string keyword, string question, string answer)
     {
-        await using Shop shop = new(server, usesCcr: true) { Names = ["orders", "stock"] };
-        await shop.StartAsync(options => options.UseNpgsql(shop.At("orders").Replace("guarded", "ccr")));
+        await using Shop shop = new(server, usesCcr: true);
+        await shop.StartAsync(options => options.UseNpgsql($"{shop.At("orders")};{keyword}"));
 
-        await shop.SellInBothAsync();
+        Exception error = await Assert.ThrowsAsync<InvalidOperationException>(
+            () => shop.TransactAsync(() => shop.Orders().AskAsync(question)));
 
-        Assert.Equal("ccr", await shop.Orders().AskAsync("current_user"));
-        Assert.Equal("orders(sales=1) stock(sales=1)", await shop.OutcomeAsync());
-        Assert.Single(shop.Warnings, 1032);
+        Assert.Contains("another user or time zone", error.Message);
+        Assert.Equal(answer, await shop.Orders().AskAsync(question));
+    }
+
+    [Theory]
+    [InlineData("string")]
+    [InlineData("name")]
+    [InlineData("source")]
+    [InlineData("later source")]
+    public async Task UseCcr_does_not_replace_another_user_or_an_initializer(string way)
+    {
+        await using Shop shop = new(server, usesCcr: true);
+        string other = shop.Builder.Configuration["ConnectionStrings:other"] = $"{shop.At("orders")};Username=ccr";
+        await using NpgsqlDataSource source = new NpgsqlDataSourceBuilder(shop.At("orders"))
+            .UsePhysicalConnectionInitializer(
+                one => one.Execute("SET ROLE north"), one => one.ExecuteAsync("SET ROLE north")).Build();
+        shop.Builder.Services.AddDbContext<OrdersContext>(options => _ = way switch
+        {
+            "string" => options.UseNpgsql(other),
+            "name" => options.UseNpgsql("Name=other"),
+            "source" => options.UseNpgsql(source),
+            _ => options,
+        });
+        await shop.BuildAsync(way == "later source" ? options => options.UseNpgsql(source) : null);
+
+        Exception error =
+            await Assert.ThrowsAsync<InvalidOperationException>(() => shop.Orders().AskAsync("current_user"));
+
+        Assert.Contains("UseCcr", error.Message);
     }
 
     [Fact]

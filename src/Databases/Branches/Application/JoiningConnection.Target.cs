@@ -25,11 +25,8 @@ internal partial class JoiningConnection
     /// <summary>Is called with each of the driver's connections before it is used, perhaps repeatedly.</summary>
     public Action<DbConnection>? Initialize { get; set; }
 
-    /// <summary>
-    /// A connection string for the same database with another user. The callback is notified when a branch ignores that
-    /// user.
-    /// </summary>
-    public (string ConnectionString, Action Joins)? OtherUser { get; set; }
+    /// <summary>A connection string for the same database with another user or time zone, which cannot join.</summary>
+    public string? OtherUser { get; set; }
 
     /// <summary>The driver's connection that is used outside a transaction.</summary>
     public DbConnection DriverConnection => _alone;
@@ -59,7 +56,19 @@ internal partial class JoiningConnection
         return connection;
     }
 
-    private bool IsOtherUser(string? text) => OtherUser is { } other && other.ConnectionString == text;
+    private bool IsOtherUser(string? text) => text is not null && text == OtherUser;
+
+    private void ThrowIfOtherUser()
+    {
+        if (IsOtherUser(_otherString))
+        {
+            throw new InvalidOperationException(
+                $"The context's connection string names {_database.Name} with another user or time zone than Ccr's, "
+                + "which a transaction would replace, so nothing was executed. Remove that string, for example from "
+                + "OnConfiguring, and use SET ROLE for a tenant's role. For work outside the transaction, use "
+                + "TransactionScopeOption.Suppress.");
+        }
+    }
 
     private void Retarget(string? connectionString)
     {

@@ -390,13 +390,13 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
 
     private void Join(XaConnection branch, Transaction? scope)
     {
+        ThrowIfOtherUser();
         branch.Open(); // throws if its session is lost
         if (scope is not null)
         {
             branch.EnlistTransaction(scope); // throws if an entered action hides the scope
         }
 
-        (IsOtherUser(_otherString) ? OtherUser?.Joins : null)?.Invoke();
         Initialize?.Invoke(branch.Inner);
         _joined = _lastJoined = new JoinedBranch(branch, scope, _lastJoined);
         branch.Statements.Settings?.Open(_lastJoined.Settings);

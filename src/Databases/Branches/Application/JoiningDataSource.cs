@@ -52,7 +52,7 @@ internal sealed class JoiningDataSource(XaDatabase database) : DbDataSource
             .FirstOrDefault(one => one.Driver == Driver && one.Targets.Contains(target));
     }
 
-    /// <summary>True if a string names this database, but with another user.</summary>
+    /// <summary>True if a string names this database, but with another user or time zone.</summary>
     public bool DiffersInUser(string? connectionString) =>
         database.Local is null && Find(connectionString) is null && !IsOptedOutBy(connectionString)
         && ConnectionTarget.Of(Driver, connectionString, withUser: false)

@@ -5,19 +5,19 @@ namespace Ccr.Resources.Xa;
 /// <summary>The parts of a connection string that decide which tables and rows a statement reaches.</summary>
 internal static class ConnectionTarget
 {
-    private static readonly string[] Keys =
-        ["Host", "Server", "Port", "Database", "Username", "User ID", "Search Path", "Options"];
+    private static readonly string[] Keys = ["Host", "Server", "Port", "Database", "Search Path", "Options"];
+
+    private static readonly string[] UserKeys = ["Username", "User ID", "Timezone"];
 
     private static readonly string[] Unrelated = ["Enlist", "Pool", "Timeout", "Password", "Application Name"];
 
-    /// <summary>Equal for two strings that name one server, database, user and search path.</summary>
+    /// <summary>Equal for two strings that name one server, database, search path, user and time zone.</summary>
     /// <exception cref="ArgumentException">The driver cannot parse the connection string.</exception>
     public static string Of(DbProviderFactory driver, string? connectionString, bool withUser = true)
     {
         DbConnectionStringBuilder settings = driver.CreateConnectionStringBuilder()!;
         settings.ConnectionString = connectionString;
-        return string.Join('\n', Keys.Where(key => withUser || !key.StartsWith("User", StringComparison.Ordinal))
-            .Select(key =>
+        return string.Join('\n', Keys.Concat(withUser ? UserKeys : []).Select(key =>
             (key, settings.TryGetValue(key, out object? value) ? $"{value}" : "") switch
             {
                 ("Host" or "Server", "127.0.0.1") => "LOCALHOST",

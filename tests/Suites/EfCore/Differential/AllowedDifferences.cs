@@ -19,13 +19,12 @@ internal static class AllowedDifferences
             one => one.Execute("SET search_path = north"), one => one.ExecuteAsync("SET search_path = north")));
 
     [Scenario("")]
-    [Differs("InvalidOperationException orders(sales=1)", "CONNECTIONS.md", "`EnsureDeleted` is rejected")]
+    [Differs(Rejected, "CONNECTIONS.md", "| A connection string before `UseCcr` |")]
     public static async Task EnsureDeleted_after_an_earlier_string_for_another_database(Shop shop)
     {
         shop.Builder.Services.AddDbContext<OrdersContext>(options => options.UseNpgsql(shop.At("other")));
         await shop.BuildAsync();
         await shop.Orders().SellAsync();
-        Assert.Equal(shop.UsesCcr, shop.Warnings.Contains(1031));
         await shop.Orders().Database.EnsureDeletedAsync();
     }
 
