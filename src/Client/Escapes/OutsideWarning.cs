@@ -24,9 +24,6 @@ internal static class OutsideWarning
     /// <summary>A task has outlived its failed attempt.</summary>
     public const string LateTask = "late-task";
 
-    /// <summary>The application's SQL has COMMIT or ROLLBACK.</summary>
-    public const string EarlyCommit = "early-commit";
-
     /// <summary>A scope has no effect, because a branch or an action is entered.</summary>
     public const string ScopeIgnored = "scope-ignored";
 

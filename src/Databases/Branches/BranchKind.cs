@@ -31,10 +31,6 @@ internal abstract class BranchKind(XaBranch branch)
     /// <summary>Rolls the branch back. No statement of the application is running.</summary>
     public abstract ValueTask<DoneEnd> RollbackAsync(CancellationToken cancellation);
 
-    protected static string TextOf(object? statement) => statement is DbBatch batch
-        ? string.Join("\n;", batch.BatchCommands.Select(one => one.CommandText)) // a command may end with a comment
-        : (statement as DbCommand)?.CommandText ?? "";
-
     /// <summary>Reads the decision on another connection. If there is none, it writes an abort marker.</summary>
     protected abstract Task<bool?> SettleAsync(Guid action, OutcomeQuestion question, CancellationToken cancel);
 

@@ -139,6 +139,10 @@ internal sealed partial class OnePhaseBranch(XaBranch branch, OutcomeTable table
     protected override Task<bool?> SettleAsync(Guid action, OutcomeQuestion question, CancellationToken cancel) =>
         table.SettleAsync(action, Decider!.Number, cancel);
 
+    private static string TextOf(object? statement) => statement is DbBatch batch
+        ? string.Join("\n;", batch.BatchCommands.Select(one => one.CommandText)) // a command may end with a comment
+        : (statement as DbCommand)?.CommandText ?? "";
+
     /// <summary>Matches statements that may commit. Some engines commit before DDL.</summary>
     [GeneratedRegex(@"\b(COMMIT|CALL|EXEC|EXECUTE|CREATE|ALTER|DROP|TRUNCATE)\b", RegexOptions.IgnoreCase)]
     private static partial Regex MayCommit();

@@ -54,8 +54,7 @@ internal sealed partial class XaBranch
 
     bool IObservableBranch.MayBePrepared => TwoPhase is { MayBePrepared: true };
 
-    Refusal? ISessionBranch.EndedByApplication =>
-        TwoPhase is { IsEndedByApplication: true } ? Of(PostgreSqlDialect.OverBefore) : null;
+    Refusal? ISessionBranch.EndedByApplication => TwoPhase?.CheckForEarlyEnd();
 
     internal XaDatabase Where { get; }
 

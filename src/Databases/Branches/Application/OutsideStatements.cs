@@ -121,7 +121,7 @@ internal sealed partial class OutsideStatements(XaDatabase database, DbConnectio
 
     /// <summary>Comments, literals and quoted names.</summary>
     [GeneratedRegex("""--[^\n]*|/\*(?!!).*?\*/|'[^']*'|"[^"]*"|`[^`]*`|\[\w+\]""", Options | RegexOptions.Singleline)]
-    private static partial Regex Quoted();
+    internal static partial Regex Quoted();
 
     [GeneratedRegex($@"{Start}{Verbs}\b", Options)]
     private static partial Regex WritingStatement();

@@ -290,6 +290,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
         }
 
         _reader = null;
+        branch?.ThrowIfEnds(by?.Driver);
         if (by is not null)
         {
             (branch is null ? null : Savepoint.Of(branch.Name.Action))?.ThrowIfUndone();
@@ -325,7 +326,6 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
                 .ConfigureAwait(false);
         }
 
-        branch?.TwoPhase?.CheckForEnd(statement);
         if (branch is null && owner is not null && statement is IDriverStatement outside)
         {
             await owner.BeforeOutsideAsync(outside, effects, blocks).ConfigureAwait(false);

@@ -57,6 +57,9 @@ internal class LocalSession(DecisionDialect dialect, DbConnection connection, Db
             ? await ScalarAsync(query, blocks: false, cancel).ConfigureAwait(false)
             : null;
 
+    /// <summary>Called once for each text that the application executes. True rejects it.</summary>
+    public virtual bool EndsTransaction(string sql) => StandardSql.EndsTransaction(sql);
+
     /// <summary>Called before each statement, and before the commit. Any result but Active is final.</summary>
     /// <param name="isInDoubt">
     /// True before the commit, and after a statement that may have ended the transaction unnoticed.

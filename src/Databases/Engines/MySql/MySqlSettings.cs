@@ -177,7 +177,7 @@ internal sealed partial class MySqlSettings : SettingsSql
     private static partial Regex InnerSet();
 
     [GeneratedRegex("""'(\\.|[^'\\])*'|"(\\.|[^"\\])*"|`[^`]*`|/\*[\s\S]*?\*/|(--\s|\#).*""", Options)]
-    private static partial Regex TextOrComment();
+    internal static partial Regex TextOrComment();
 
     [GeneratedRegex(@"\((?>[^()]+|(?<open>\()|(?<-open>\)))*\)", Options)]
     private static partial Regex Nested();

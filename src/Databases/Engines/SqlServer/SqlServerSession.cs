@@ -42,6 +42,10 @@ internal sealed class SqlServerSession(SqlServerDialect dialect, DbConnection co
             || SqlClientNames.Outcomes.ProblemOf(Transaction) is not null ? LocalState.Unknown
         : base.Ended;
 
+    private SqlServerNesting Nesting => field ??= new(_depth);
+
+    public override bool EndsTransaction(string sql) => Nesting.EndsTransaction(sql);
+
     /// <summary>The second BEGIN makes one unmatched COMMIT of the application harmless.</summary>
     public override async ValueTask StartAsync(CancellationToken cancel) => Id = await ScalarAsync(
         Invariant($"IF @@TRANCOUNT < {_depth} BEGIN TRANSACTION; SELECT CURRENT_TRANSACTION_ID()"), blocks: false,

@@ -4,8 +4,8 @@ using System.Data.Common;
 namespace Ccr.Resources.Xa;
 
 /// <summary>
-/// A commit hook turns every commit but Ccr's into a rollback. That covers the application's own COMMIT, and the
-/// statements that follow a rollback within one command.
+/// A commit hook turns every commit but Ccr's into a rollback. That covers a COMMIT that Ccr does not see, and
+/// the statements that follow a rollback within one command.
 /// </summary>
 internal sealed class SqliteSession(
     DecisionDialect dialect, DbConnection connection, DbTransaction transaction, bool isReadOnly)

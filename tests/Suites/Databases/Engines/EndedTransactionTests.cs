@@ -30,7 +30,10 @@ public sealed class EndedTransactionTests : SqlServerTestBase
     [InlineData($"SET XACT_ABORT ON; BEGIN TRY {Duplicate} END TRY BEGIN CATCH END CATCH")]
     [InlineData($"SET XACT_ABORT ON; BEGIN TRANSACTION; {Duplicate}; COMMIT")]
     [InlineData("ROLLBACK")]
-    [InlineData("ROLLBACK; BEGIN TRANSACTION; INSERT INTO sales VALUES (1)")]
+    [InlineData("ROLLBACK; INSERT INTO sales VALUES (1)")]
+    [InlineData("COMMIT; COMMIT")]
+    [InlineData("IF 1 = 1 ROLLBACK")]
+    [InlineData("IF 1 = 1 ROLLBACK; BEGIN TRANSACTION; INSERT INTO sales VALUES (1)")]
     public async Task Nothing_is_executed_after_a_swallowed_rollback(string sql)
     {
         await StartAsync();
@@ -70,8 +73,9 @@ public sealed class EndedTransactionTests : SqlServerTestBase
     }
 
     [Theory]
-    [InlineData("COMMIT; COMMIT", "", typeof(TransactionInDoubtException), "1")]
-    [InlineData("COMMIT", "MultipleActiveResultSets=true", typeof(TransactionInDoubtException), "1")]
+    [InlineData("COMMIT; IF 1 = 1 COMMIT", "", typeof(TransactionInDoubtException), "1")]
+    [InlineData("COMMIT", "MultipleActiveResultSets=true", typeof(XaSessionEndedException), "")]
+    [InlineData("IF 1 = 1 COMMIT", "MultipleActiveResultSets=true", typeof(TransactionInDoubtException), "1")]
     [InlineData("BEGIN TRANSACTION", "", typeof(TransactionAbortedException), "")]
     public async Task Unbalanced_statements_fail_the_commit(string sql, string settings, Type error, string stored)
     {

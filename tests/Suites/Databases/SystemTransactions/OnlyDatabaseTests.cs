@@ -77,7 +77,7 @@ public sealed class OnlyDatabaseTests(ScopeFixture fixture)
         XaDatabase orders = new("orders", source, PostgreSqlDialect.Instance);
         await using CcrTransactions ccr = new(fixture.Client, [orders]);
         TransactionScope scope = Scope();
-        await (await ccr.OpenAsync("orders")).RunAsync(statement);
+        await (await ccr.OpenAsync("orders")).Inner.RunAsync(statement);
         scope.Complete();
         return Record.Exception(scope.Dispose);
     }

@@ -63,12 +63,9 @@ public sealed class RetriedWorkTests(Servers servers, ITestOutputHelper output) 
     }
 
     [Theory]
-    [InlineData("COMMIT", true)]
-    [InlineData("COMMIT; BEGIN", true)]
-    [InlineData("ROLLBACK; INSERT INTO t VALUES (2)", true)]
-    [InlineData("lent", true)]
-    [InlineData("ROLLBACK", false)]
-    public async Task Work_that_may_have_committed_by_itself_is_damage_and_is_not_repeated(string sql, bool isDamage)
+    [InlineData("COMMIT")]
+    [InlineData("ROLLBACK; INSERT INTO t VALUES (2)")]
+    public async Task Work_that_may_have_committed_by_itself_is_damage_and_is_not_repeated(string sql)
     {
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
         await using CcrRuntime ccr = await StartAsync([orders, stock]);
@@ -80,13 +77,12 @@ public sealed class RetriedWorkTests(Servers servers, ITestOutputHelper output) 
             await InsertAsync(await ccr.OpenAsync("orders", cancel), 1);
             if (++_attempts == 1)
             {
-                await ExecuteAsync(
-                    sql == "lent" ? ccr.OpenNpgsql("orders") : ccr.Open("orders"), sql == "lent" ? "COMMIT" : sql);
+                await ExecuteAsync(ccr.Open("orders").Inner, sql);
                 await ExecuteAsync(await ccr.OpenAsync("stock", cancel), Conflict);
             }
         }));
 
-        Assert.Equal((isDamage ? 1 : 2, isDamage, isDamage ? 1 : 0), (_attempts, error is not null, damaged));
+        Assert.Equal((1, true, 1), (_attempts, error is not null, damaged));
         Assert.Equal("1", await orders.AskAsync("SELECT count(*) FROM t"));
     }
 
@@ -100,12 +96,11 @@ public sealed class RetriedWorkTests(Servers servers, ITestOutputHelper output) 
 
         CcrRolledBackException error = await Assert.ThrowsAsync<CcrRolledBackException>(() => ccr.RunAsync(async _ =>
         {
-            await ExecuteAsync(ccr.Open("orders"), "INSERT INTO t VALUES (1); COMMIT");
+            await ExecuteAsync(ccr.Open("orders").Inner, "INSERT INTO t VALUES (1); COMMIT");
             await (isAlone ? Task.CompletedTask : InsertAsync(ccr.Open("stock"), 1));
         }));
 
         Assert.Contains("orders", Assert.Single(error.Outcome.Damages).Text);
-        Assert.Single(Seen.Lines("has COMMIT or ROLLBACK"));
         await AssertEndedAsync(1, isThere: false, stock);
     }
 

@@ -68,7 +68,7 @@ public sealed class RetryChoiceTests(Servers servers, ITestOutputHelper output) 
                 await InsertAsync(await ccr.OpenAsync("orders", cancel), ++_attempts);
                 _ = end == "unknown" ? orders.Gate.LoseAnswerAsync("ONE PHASE") : null;
                 await (end == "cancel" ? caller.CancelAsync() : Task.CompletedTask);
-                await ExecuteAsync(ccr.Open("orders"), end == "commit" ? "COMMIT" : "SELECT 1");
+                await ExecuteAsync(ccr.Open("orders").Inner, end == "commit" ? "COMMIT" : "SELECT 1");
             },
             new() { ShouldRetry = (_, _) => true }, caller.Token));
 

@@ -154,10 +154,9 @@ public sealed class OutboxTests(Servers servers, ITestOutputHelper output) : Mes
     /// <summary>Small messages are sent from memory, so no read would show that one is gone.</summary>
     [Theory]
     [Trait("Category", "Integration")]
-    [InlineData("SAVEPOINT a", "ROLLBACK TO a", true)]
-    [InlineData("SELECT age('3'::xid); SAVEPOINT a", "ROLLBACK TO a", true)]
-    [InlineData("SELECT 1", "ROLLBACK AND CHAIN", false)]
-    public async Task A_message_that_the_program_has_undone_in_SQL_is_not_sent(string before, string after, bool isRaw)
+    [InlineData("SAVEPOINT a", "ROLLBACK TO a")]
+    [InlineData("SELECT age('3'::xid); SAVEPOINT a", "ROLLBACK TO a")]
+    public async Task A_message_that_the_program_has_undone_in_SQL_is_not_sent(string before, string after)
     {
         Db orders = await DatabaseAsync("orders");
         CcrRuntime ccr = await StartShopAsync(Broker, orders);
@@ -168,7 +167,7 @@ public sealed class OutboxTests(Servers servers, ITestOutputHelper output) : Mes
             XaConnection connection = await ccr.OpenAsync("orders", cancel);
             await ExecuteAsync(connection, before);
             await SendAsync(ccr, "undone");
-            await ExecuteAsync(isRaw ? connection.Inner : connection, after);
+            await ExecuteAsync(connection.Inner, after);
         });
 
         await CommitAsync(ccr, "last");

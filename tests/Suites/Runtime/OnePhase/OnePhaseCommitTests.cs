@@ -130,7 +130,8 @@ public sealed class OnePhaseCommitTests(Servers servers, ITestOutputHelper outpu
         string[] endings =
         [
             "INSERT OR ROLLBACK INTO t VALUES (1)", "ROLLBACK", "COMMIT", "ROLLBACK; INSERT INTO t VALUES (7)",
-            "ROLLBACK; BEGIN; INSERT INTO t VALUES (8)",
+            $"{Hidden}COMMIT", $"{Hidden}ROLLBACK; INSERT INTO t VALUES (7)",
+            $"{Hidden}ROLLBACK; BEGIN; INSERT INTO t VALUES (8)",
         ];
         foreach (string ending in endings)
         {
@@ -167,19 +168,21 @@ public sealed class OnePhaseCommitTests(Servers servers, ITestOutputHelper outpu
     }
 
     [Fact]
-    public async Task Any_data_source_takes_part_and_its_own_commit_is_reported_as_damage()
+    public async Task Any_data_source_takes_part_and_a_commit_that_Ccr_misses_is_reported_as_damage()
     {
         Db orders = await DatabaseAsync("orders"), cart = await DatabaseAsync("cart");
         await using NpgsqlDataSource source = NpgsqlDataSource.Create(cart.Text); // it would enlist by itself
         await using CcrRuntime ccr = await StartAsync([orders], more => more.AddDatabase("cart", source, new Plain()));
+        const string Block = "DO $$ BEGIN END $$; "; // Ccr does not read further in an unknown engine
         int damaged = 0;
         ccr.Transactions.Damaged += (_, _) => Interlocked.Increment(ref damaged);
 
-        await EndEarlyAsync(ccr, "ROLLBACK; BEGIN", continues: true);
-        await EndEarlyAsync(ccr, "ROLLBACK", continues: false);
-        await AssertEndedAsync(1, isThere: false, orders, cart);
         await EndEarlyAsync(ccr, "COMMIT", continues: true);
-        await EndEarlyAsync(ccr, "COMMIT", continues: false);
+        await EndEarlyAsync(ccr, $"{Block}ROLLBACK; BEGIN", continues: true);
+        await EndEarlyAsync(ccr, $"{Block}ROLLBACK", continues: false);
+        await AssertEndedAsync(1, isThere: false, orders, cart);
+        await EndEarlyAsync(ccr, $"{Block}COMMIT", continues: true);
+        await EndEarlyAsync(ccr, $"{Block}COMMIT", continues: false);
         await SaveAsync(ccr, 3, "orders", "cart");
 
         Assert.Equal(2, damaged);

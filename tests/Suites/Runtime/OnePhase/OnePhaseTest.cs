@@ -9,6 +9,9 @@ namespace Ccr.Runtime.Tests;
 /// <summary>Tests with SQLite files, each with a table t.</summary>
 public abstract class OnePhaseTest(Servers servers, ITestOutputHelper output) : MessagesTest(servers, output)
 {
+    /// <summary>Ccr does not read the SQL that follows a trigger's body.</summary>
+    protected const string Hidden = "CREATE TRIGGER hide AFTER DELETE ON t BEGIN SELECT 1; END; ";
+
     /// <summary>The connection string of the database "cart".</summary>
     protected string Cart => field ??= CreateFile("cart");
 

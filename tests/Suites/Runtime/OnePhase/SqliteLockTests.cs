@@ -14,7 +14,7 @@ public sealed class SqliteLockTests(Servers servers, ITestOutputHelper output) :
     [Theory]
     [InlineData("INSERT OR ROLLBACK INTO t VALUES (0)", true)]
     [InlineData("INSERT OR ROLLBACK INTO t VALUES (0)", false)]
-    [InlineData("ROLLBACK; BEGIN", true)]
+    [InlineData($"{Hidden}ROLLBACK; BEGIN", true)]
     public async Task A_branch_that_has_lost_the_write_lock_proves_nothing_about_another_replica(
         string sql, bool commits)
     {

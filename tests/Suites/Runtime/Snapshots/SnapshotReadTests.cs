@@ -1,6 +1,7 @@
 using System.Data.Common;
 using System.Transactions;
 using Ccr.Client;
+using Ccr.Resources.Xa;
 using Microsoft.EntityFrameworkCore;
 using Xunit.Abstractions;
 
@@ -110,7 +111,9 @@ public sealed class SnapshotReadTests(Servers servers, ITestOutputHelper output)
         DbException write =
             await Assert.ThrowsAnyAsync<DbException>(() => RunAsync("orders", "INSERT INTO t VALUES (1)"));
         Exception other = await Assert.ThrowsAsync<TransactionAbortedException>(() => RunAsync("stock", "SELECT 1"));
-        Exception ended = await Assert.ThrowsAsync<InvalidOperationException>(() => RunAsync("orders", "COMMIT"));
+        Exception ended = await Assert.ThrowsAsync<InvalidOperationException>(() => ccr.ReadAsync(
+            ["orders"], async cancel => await (await ccr.OpenAsync("orders", cancel)).Inner.ExecuteAsync("COMMIT")));
+        await Assert.ThrowsAsync<XaSessionEndedException>(() => RunAsync("orders", "COMMIT"));
         Exception inner = await Assert.ThrowsAsync<InvalidOperationException>(
             () => ccr.RunAsync(_ => RunAsync("orders", "SELECT 1")));
         await Assert.ThrowsAnyAsync<Exception>(() => ccr.ReadAsync(
