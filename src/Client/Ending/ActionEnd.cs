@@ -31,7 +31,7 @@ internal sealed class ActionEnd
         try
         {
             CcrOutcome? ended = null;
-            if (WhyNot() is { } why)
+            if ((WhyNot() ?? await _action.Enlisted.TakeBackAsync(cancellation).ConfigureAwait(false)) is { } why)
             {
                 ended = await _phases.UndoAsync(why).ConfigureAwait(false);
             }

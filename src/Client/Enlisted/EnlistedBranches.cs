@@ -111,6 +111,21 @@ internal sealed class EnlistedBranches(EnlistedReport report)
     public void Enlist(int timeoutMs, bool isFirstWord = false) =>
         report.Enlist(Writers(), timeoutMs, isFirstWord);
 
+    /// <inheritdoc cref="ISessionBranch.TakeBackAsync"/>
+    public async ValueTask<Refusal?> TakeBackAsync(CancellationToken cancellation)
+    {
+        for (int i = 0; i < _branches.Count; i++)
+        {
+            if (_branches[i] is ISessionBranch { IsLent: true } lent
+                && await lent.TakeBackAsync(cancellation).ConfigureAwait(false) is { } why)
+            {
+                return why;
+            }
+        }
+
+        return null;
+    }
+
     /// <summary>Prepares all, side by side; null when nothing stands against committing, else why.</summary>
     /// <param name="history">Learns of a branch that has changed nothing.</param>
     /// <param name="databases">Those of the whole action, for the history.</param>
@@ -120,7 +135,7 @@ internal sealed class EnlistedBranches(EnlistedReport report)
     public async ValueTask<Refusal?> PrepareAsync(
         ReadOnlyHistory? history, string databases, bool asksFirst, CancellationToken cancellation)
     {
-        Refusal? why = EndedByApplication;
+        Refusal? why = EndedByApplication ?? await TakeBackAsync(cancellation).ConfigureAwait(false);
         if (why is not null)
         {
             return why; // the rollback reports the damage

@@ -92,6 +92,12 @@ internal interface ISessionBranch
     /// <summary>Set if the application's own SQL has ended the transaction. The branch must be rolled back.</summary>
     Refusal? EndedByApplication { get; }
 
+    /// <summary>True if a library has borrowed the session, so that <see cref="TakeBackAsync"/> is needed.</summary>
+    bool IsLent => false;
+
+    /// <summary>Ends the work in a lent session, before any branch commits. Returns why it cannot commit.</summary>
+    ValueTask<Refusal?> TakeBackAsync(CancellationToken cancellation) => default;
+
     /// <summary>Marks the error as transient if it comes from the loss of this branch's connection.</summary>
     void NoteError(Exception error);
 

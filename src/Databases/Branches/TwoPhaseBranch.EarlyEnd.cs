@@ -16,6 +16,8 @@ internal sealed partial class TwoPhaseBranch
     /// </summary>
     public DoneEnd? Damage => CheckForEarlyEnd() is null ? null : DoneEnd.Hazard(OwnCommit);
 
+    public void NoteEarlyEnd() => _hasEndedEarly = true;
+
     /// <summary>Returns why the branch cannot go on, or null. A later BEGIN does not change the result.</summary>
     public Refusal? CheckForEarlyEnd()
     {

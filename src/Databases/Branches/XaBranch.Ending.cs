@@ -43,6 +43,14 @@ internal sealed partial class XaBranch
     }
 
     /// <summary>The text of any other type of command is a name.</summary>
-    private bool Ends(CommandType type, string? text) => type == CommandType.Text && text is not null
-        && (Local is { } session ? session.EndsTransaction(text) : Where.Engine.EndsTransaction(Inner, text));
+    private bool Ends(CommandType type, string? text)
+    {
+        if (type != CommandType.Text || text is null)
+        {
+            return false;
+        }
+
+        _isGuarded = _isGuarded && !text.Contains("ROLLBACK", StringComparison.OrdinalIgnoreCase);
+        return Local is { } session ? session.EndsTransaction(text) : Where.Engine.EndsTransaction(Inner, text);
+    }
 }

@@ -26,6 +26,7 @@ internal sealed partial class XaBranch
     {
         // A deadlock among the rows of a reader has not passed through Ccr, and the next error replaces its warning.
         bool rollsBack = command.CommandText.StartsWith("ROLLBACK", StringComparison.Ordinal);
+        _isGuarded &= !rollsBack;
         await (rollsBack ? ThrowIfWritesKeptAsync(blocks) : Task.CompletedTask).ConfigureAwait(false);
         int rows = blocks
             ? command.ExecuteNonQuery()

@@ -199,6 +199,11 @@ internal sealed partial class XaBranch
         NoteFailedSession();
         await EndInterruptionsAsync().ConfigureAwait(false);
         await StopWorkAsync(cancels: true).ConfigureAwait(false);
+        if (IsLent && await TakeBackAsync(cancellation).ConfigureAwait(false) is not null)
+        {
+            damage = TwoPhase!.Damage;
+        }
+
         DoneEnd end = await _kind.RollbackAsync(cancellation).ConfigureAwait(false);
         return end.Outcome == DoneOutcome.RolledBack ? damage ?? end : end;
     }

@@ -85,6 +85,15 @@ public abstract partial class XaDialect
     public virtual Task<IsolationLevel> DefaultLevelAsync(
         DbConnection connection, CancellationToken cancel = default) => Task.FromResult(IsolationLevel.Unspecified);
 
+    /// <summary>
+    /// Makes COMMIT and PREPARE fail in the open transaction, and returns a text that identifies that transaction. The
+    /// caller blocks. The number differs for each guard of a transaction.
+    /// </summary>
+    internal virtual ValueTask<string?> AddGuardAsync(DbConnection connection, int number) => default;
+
+    /// <summary>Undoes <see cref="AddGuardAsync"/>, and returns the text for the present transaction.</summary>
+    internal virtual ValueTask<string?> RemoveGuardsAsync(DbConnection connection, CancellationToken cancel) => default;
+
     /// <summary>The level that a branch has, if it has begun with Unspecified or ReadUncommitted.</summary>
     internal virtual Task<IsolationLevel> EffectiveLevelAsync(
         DbConnection connection, IsolationLevel begunWith, CancellationToken cancel) => Task.FromResult(begunWith);

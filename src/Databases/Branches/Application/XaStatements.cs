@@ -75,10 +75,19 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
     public void Lend(DbConnection lent)
     {
         Blocking.Enter(_free);
-        using SemaphoreLease turn = new(_free);
-        Blocking.Run(WaitForTransactionAsync(owner: null, CancellationToken.None));
-        Savepoints.Lends(lent);
-        Settings?.Lend(lent);
+        try
+        {
+            Blocking.Run(WaitForTransactionAsync(owner: null, CancellationToken.None));
+            Interlocked.Exchange(ref _atWork, lent); // the end of the branch waits for the queries below
+            branch!.ThrowUnlessActive();
+            branch.Lend();
+            Settings?.Lend(lent);
+            Savepoints.Lends(lent);
+        }
+        finally
+        {
+            End();
+        }
     }
 
     /// <param name="statement">What is executed.</param>

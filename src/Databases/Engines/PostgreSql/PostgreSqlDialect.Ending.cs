@@ -5,7 +5,35 @@ namespace Ccr.Resources.Xa;
 /// <content>Only a top-level statement can end a transaction block. Errors and procedures cannot.</content>
 public sealed partial class PostgreSqlDialect
 {
+    /// <summary>
+    /// COMMIT executes the query of a cursor WITH HOLD, and PREPARE TRANSACTION rejects such a cursor. The function
+    /// keeps the planner from evaluating the cast.
+    /// </summary>
+    private const string Guard = "CURSOR WITH HOLD FOR SELECT pg_catalog.concat('Ccr has rejected this COMMIT, and the "
+        + "transaction is rolled back. Remove it from the SQL on the connection from OpenNpgsql.')::int";
+
+    /// <summary>The transaction's start. Unlike a cursor, it outlasts a rollback to any savepoint.</summary>
+    private const string TransactionMark =
+        "SELECT pg_catalog.encode(pg_catalog.timestamptz_send(pg_catalog.transaction_timestamp()), 'hex')";
+
     bool ISessionDialect.EndsTransaction(DbConnection session, string sql) => PostgreSqlScanner.EndsTransaction(
         sql, hasStandardStrings: !sql.Contains('\\', StringComparison.Ordinal)
             || DriverTraits.ParameterOf(session, "standard_conforming_strings") != "off");
+
+    internal override ValueTask<string?> AddGuardAsync(DbConnection connection, int number) =>
+        MarkAfterAsync(connection, $"DECLARE ccr_guard_{number} {Guard}", blocks: true, CancellationToken.None);
+
+    internal override ValueTask<string?> RemoveGuardsAsync(DbConnection connection, CancellationToken cancel) =>
+        MarkAfterAsync(connection, "CLOSE ALL", blocks: false, cancel);
+
+    private static async ValueTask<string?> MarkAfterAsync(
+        DbConnection connection, string statement, bool blocks, CancellationToken cancel)
+    {
+        CommitSender sender = (CommitSender?)NpgsqlSession.Of(connection) ?? new CommandSender();
+        DriverUse use = new() { Blocks = blocks };
+        await sender.SendAsync(
+            connection, [statement, new(TransactionMark) { HasRow = true }], oneByOne: false, use, cancel)
+            .ConfigureAwait(false);
+        return sender.Values[0];
+    }
 }

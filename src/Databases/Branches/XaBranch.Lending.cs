@@ -1,0 +1,61 @@
+using Ccr.Client;
+using Ccr.Protocol.Messages;
+
+namespace Ccr.Resources.Xa;
+
+/// <content>
+/// A session that is lent to a library, whose statements Ccr does not see. A guard in the server makes its COMMIT fail,
+/// and the transaction's mark shows afterwards whether it has begun another one (docs/adr/0016).
+/// </content>
+internal sealed partial class XaBranch
+{
+    private string? _transactionMark;
+    private int _guards;
+
+    /// <summary>False if there is no guard yet, or a rollback to a savepoint may have removed it.</summary>
+    private bool _isGuarded;
+
+    /// <inheritdoc/>
+    public bool IsLent { get; private set; }
+
+    private bool CanQuery => DriverTraits.IsExecuting(Inner) != true && !DriverTraits.HasFailed(Inner);
+
+    /// <summary>Called with exclusive use of the session, before a library gets it.</summary>
+    internal void Lend()
+    {
+        ThrowIfEnds(statement: null);
+        IsLent = true;
+        if (!_isGuarded && CanQuery)
+        {
+            CompareMark(Blocking.Run(Where.Dialect.AddGuardAsync(Inner, ++_guards)));
+            _isGuarded = true;
+        }
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask<Refusal?> TakeBackAsync(CancellationToken cancellation)
+    {
+        IsLent = false;
+        try
+        {
+            if (await IsReadyToEndAsync().ConfigureAwait(false) && CanQuery && TwoPhase!.CheckForEarlyEnd() is null)
+            {
+                CompareMark(await Where.Dialect.RemoveGuardsAsync(Inner, cancellation).ConfigureAwait(false));
+            }
+        }
+        catch (Exception e) when (XaDialect.IsOfDriver(e) || e is OperationCanceledException)
+        {
+            return Of(Where.Dialect.Translate(e)).CausedBy(e);
+        }
+
+        return TwoPhase!.CheckForEarlyEnd();
+    }
+
+    private void CompareMark(string? mark)
+    {
+        if (mark != (_transactionMark ??= mark))
+        {
+            TwoPhase!.NoteEarlyEnd();
+        }
+    }
+}
