@@ -32,6 +32,13 @@ internal sealed partial class XaBranch
         }
     }
 
+    /// <summary>Rejects all further statements, and the commit. Returns the exception to throw.</summary>
+    internal XaSessionEndedException Reject(Refusal why)
+    {
+        Refuse(_rejection ??= Of(why));
+        return ErrorOf(_rejection, cause: null);
+    }
+
     private bool Ends(object? statement)
     {
         if (statement is DbBatch batch)

@@ -41,11 +41,13 @@ internal sealed partial class XaBranch
             if (await IsReadyToEndAsync().ConfigureAwait(false) && CanQuery && TwoPhase!.CheckForEarlyEnd() is null)
             {
                 CompareMark(await Where.Dialect.RemoveGuardsAsync(Inner, cancellation).ConfigureAwait(false));
+                await (Connection.Statements.Settings?.CheckBorrowedAsync(cancellation) ?? default)
+                    .ConfigureAwait(false);
             }
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e) || e is OperationCanceledException)
         {
-            return Of(Where.Dialect.Translate(e)).CausedBy(e);
+            return _rejection ?? Of(Where.Dialect.Translate(e)).CausedBy(e);
         }
 
         return TwoPhase!.CheckForEarlyEnd();

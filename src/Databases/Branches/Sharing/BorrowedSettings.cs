@@ -3,9 +3,9 @@ using System.Data.Common;
 namespace Ccr.Resources.Xa;
 
 /// <summary>
-/// The settings of the connections that the application has borrowed with OpenNpgsql in one branch. All borrowed
-/// connections count as one. Ccr does not see their statements. So a change that no other connection has made is
-/// attributed to them. That change must stay in the session until they are disposed of.
+/// The settings of the connections that the application has borrowed with OpenNpgsql in one branch. Ccr
+/// does not see their statements. So a change that no other connection has made is attributed to them, and must stay in
+/// the session until they are disposed of. Several may be open only while there is no such change.
 /// </summary>
 internal sealed class BorrowedSettings
 {
@@ -27,14 +27,25 @@ internal sealed class BorrowedSettings
     /// </summary>
     public Dictionary<string, object?>? NextSession { get; private set; }
 
-    public bool IsInUse
+    /// <summary>True if several were open together since the session was last read.</summary>
+    public bool WasShared { get; set; }
+
+    /// <summary>The last values of the settings that the server reports without being asked.</summary>
+    public Dictionary<string, string?> Reported { get; } = [];
+
+    /// <summary>One of those settings that a borrowed connection has changed, or null.</summary>
+    public string? ReportedChange { get; set; }
+
+    public bool IsInUse => OpenCount > 0;
+
+    public int OpenCount
     {
         get
         {
             lock (_copies)
             {
                 _copies.RemoveAll(LentConnection.IsDisposed);
-                return _copies.Count > 0;
+                return _copies.Count;
             }
         }
     }
@@ -47,6 +58,19 @@ internal sealed class BorrowedSettings
         }
 
         MayHaveChanged = true;
+        WasShared |= OpenCount > 1;
+    }
+
+    /// <summary>Called before a second connection is borrowed, which would get the settings of the first.</summary>
+    public void ThrowIfChanged(string database)
+    {
+        if ((Settings.Own.Keys.FirstOrDefault() ?? ReportedChange) is { } name)
+        {
+            throw new InvalidOperationException(
+                $"An open connection from OpenNpgsql has changed {name} in the session that all connections to "
+                + $"{database} share, and a second one would get that value. Dispose of the first one, or use "
+                + "CreateConnection. To set a value for all connections, use the one from OpenAsync.");
+        }
     }
 
     public void Opens(Dictionary<string, object?> session)

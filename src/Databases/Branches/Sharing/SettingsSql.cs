@@ -30,6 +30,9 @@ internal abstract partial class SettingsSql
     /// <summary>True if a rollback undoes a change.</summary>
     public virtual bool IsTransactional => false;
 
+    /// <summary>The settings that affect rights or results, and whose changes the server reports by itself.</summary>
+    public virtual IReadOnlyList<string> ReportedNames => [];
+
     /// <summary>
     /// Returns the effects of a command or batch. Null if it has nothing to do with settings, which is the usual case.
     /// </summary>

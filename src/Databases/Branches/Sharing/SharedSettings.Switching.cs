@@ -130,13 +130,14 @@ internal sealed partial class SharedSettings
         object?[] nonDefault = borrowed is not null && unseen is [_, ..]
             ? await sql.FindChangedAsync(session, unseen).ConfigureAwait(false)
             : [];
+        string? byBorrowed = null;
         foreach ((string name, object? value) in actual)
         {
             bool differs =
                 _applied is not null && _applied.TryGetValue(name, out object? before) && !Equals(before, value);
             if (borrowed is not null && !changed.Contains(name) && (differs || nonDefault.Contains(name)))
             {
-                Initial.TryAdd(name, null);
+                Initial.TryAdd(byBorrowed = name, null);
                 borrowed.Settings.Own[name] = value;
                 (_inherited ??= new(branch)).Add(borrowed.Settings, name, value, isLocal: false);
             }
@@ -148,6 +149,11 @@ internal sealed partial class SharedSettings
                     : changed.Contains(name);
                 Record(name, value, differs || isNamed, isLocal);
             }
+        }
+
+        if (borrowed is not null)
+        {
+            ThrowIfShared(borrowed, byBorrowed);
         }
 
         _borrowed?.PassOn();

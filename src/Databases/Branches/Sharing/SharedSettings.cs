@@ -86,30 +86,6 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
     }
 
     /// <summary>
-    /// Called when a library borrows the session. The earlier settings are read now, because they would otherwise be
-    /// attributed to the library.
-    /// </summary>
-    public void Lend(DbConnection copy)
-    {
-        _borrowed ??= new();
-        if (!_borrowed.IsInUse)
-        {
-            _borrowed.Inherited.Clear();
-        }
-
-        bool mustRead = _lastEffects is { Names.Count: > 0 } || _borrowed.Settings.Own.Count > 0
-            || (_borrowed.NextSession is not null && !_borrowed.IsInUse)
-            || (_applied is null && DriverInternals.HasInitializer(branch.Where.Source));
-        if ((mustRead || _lastEffects is not null) && DriverTraits.IsExecuting(branch.Connection.Inner) != true)
-        {
-            Blocking.Run(SwitchAsync(_borrowed.Settings, null, mustRead, SessionOf(blocks: true, default)));
-        }
-
-        _borrowed.Inherit(SetByConnections, _applied);
-        _borrowed.Add(copy);
-    }
-
-    /// <summary>
     /// Applies a connection's settings before its statement runs. The statement has exclusive use of the session.
     /// </summary>
     public ValueTask<bool> ApplyAsync(

@@ -59,6 +59,9 @@ internal sealed partial class PostgreSqlSettings : SettingsSql
     /// <inheritdoc/>
     public override bool IsTransactional => true;
 
+    /// <inheritdoc/>
+    public override IReadOnlyList<string> ReportedNames { get; } = [User, "TimeZone", "DateStyle", "IntervalStyle"];
+
     /// <summary>A custom setting exists once it has been set, so the session confirms a guess.</summary>
     public override async Task<string[]?> FindComputedAsync(
         SettingsSession session, SettingsCatalog catalog, HashSet<string> words)
