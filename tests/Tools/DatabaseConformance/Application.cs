@@ -61,8 +61,12 @@ internal static class Application
             raw.sqlite3_trace(handle, (strdelegate_trace)ReportStep, null);
         }
 
-        await using DbCommand command = connection.CreateCommand();
+        // Ccr would reject ROLLBACK. The suite needs it as a rollback by the server, which the dialect must notice.
+        OnePhaseBranch? unseen =
+            sql.StartsWith("ROLLBACK", StringComparison.Ordinal) ? connection.Branch.OnePhase : null;
+        await using DbCommand command = unseen is null ? connection.CreateCommand() : connection.CreateDriverCommand();
         command.CommandText = sql;
+        unseen?.OpenedReader();
         await command.ExecuteNonQueryAsync();
     }
 

@@ -111,7 +111,7 @@ internal sealed class Suite(Testbed bed, Action<string> report)
         return Outcome(committed);
     }
 
-    /// <summary>Ccr cannot undo it. But it must report neither a commit nor a rollback that did not happen.</summary>
+    /// <summary>Ccr must report neither a commit nor a rollback that did not happen.</summary>
     private async Task<string> OwnCommitAsync()
     {
         string key = await bed.WorkAsync(bed.Databases);

@@ -97,6 +97,24 @@ public sealed class SnapshotReadTests(Servers servers, ITestOutputHelper output)
         await StopReplicasAsync();
     }
 
+    [Fact]
+    [Trait("Category", "Integration")]
+    public async Task A_connection_from_OpenNpgsql_reads_the_snapshot()
+    {
+        Db[] databases = await DatabasesAsync(false);
+        CcrRuntime ccr = await StartShopAsync(databases);
+        int rows = -1;
+
+        await ccr.ReadAsync(["orders"], async _ =>
+        {
+            await databases[0].AskAsync("INSERT INTO t VALUES (77)");
+            await using DbConnection lent = ccr.OpenNpgsql("orders");
+            rows = await lent.ExecuteScalarAsync<int>("SELECT count(*)::int FROM t WHERE id = 77");
+        });
+
+        Assert.Equal(0, rows);
+    }
+
     [Theory]
     [Trait("Category", "Integration")]
     [InlineData(false)]
