@@ -67,7 +67,6 @@ public sealed partial class CcrRuntime
             return source.OpenConnection();
         }
 
-        EscapedWrites.Warn(database.Name);
         NpgsqlConnection connection = source.CreateConnection();
         connection.StateChange += (_, change) =>
         {

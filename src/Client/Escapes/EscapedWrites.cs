@@ -3,9 +3,8 @@ using System.Transactions;
 namespace Ccr.Client;
 
 /// <summary>
-/// Detects writes that commit on their own, although their code seems to be in a transaction. Writes of a failed
-/// attempt of RunAsync are rejected. Writes beside an open transaction that is not ambient only get a warning, because
-/// they may be intended.
+/// Rejects writes that would commit on their own, although their code seems to be in a transaction: those of a failed
+/// attempt of RunAsync, and those beside an open transaction that is not ambient.
 /// </summary>
 internal static class EscapedWrites
 {
@@ -17,8 +16,15 @@ internal static class EscapedWrites
     /// <summary>
     /// True if writes of the running code must be checked. Read this property only outside a transaction.
     /// </summary>
-    public static bool AreWatched => (Fence is { HasCommitted: false } || Latest.Value?.Open is not null)
+    public static bool AreWatched => (Fence is { HasCommitted: false } || Unentered is not null)
         && !TransactionContext.IsEntered && CurrentScope.Find().Scope is null && TransactionContext.Scope is null;
+
+    /// <summary>
+    /// The open transaction that the running code has begun. A task that was started in a later scope, such as one with
+    /// Suppress, does not belong to it.
+    /// </summary>
+    public static AtomicAction? Unentered =>
+        Latest.Value?.Open is { } begun && begun.ScopeKey == CurrentScope.Key ? begun.Action : null;
 
     /// <summary>
     /// Records a transaction that the program is beginning. The caller must not be an async method, because the
@@ -34,11 +40,13 @@ internal static class EscapedWrites
 
     /// <summary>True if the running code may only read. Call it only if <see cref="AreWatched"/> is true.</summary>
     /// <param name="target">The database or service.</param>
-    public static ValueTask<bool> AreForbiddenAsync(string target) => Fence?.ForbidsWriteAsync(target) ?? default;
+    public static ValueTask<bool> AreForbiddenAsync(string target) =>
+        Unentered is not null ? new(true) : Fence?.ForbidsWriteAsync(target) ?? default;
 
     /// <summary>Call it before a write that is about to commit on its own.</summary>
     /// <param name="target">The database or service.</param>
-    /// <exception cref="TransactionAbortedException">The running code may only read.</exception>
+    /// <exception cref="TransactionAbortedException">The attempt of the running code has failed.</exception>
+    /// <exception cref="InvalidOperationException">The running code has not entered its transaction.</exception>
     public static async ValueTask CheckAsync(string target)
     {
         if (!AreWatched)
@@ -46,7 +54,7 @@ internal static class EscapedWrites
             return;
         }
 
-        Warn(target);
+        ThrowIfNotEntered(target);
         if (await AreForbiddenAsync(target).ConfigureAwait(false))
         {
             throw Rejection(target);
@@ -60,20 +68,13 @@ internal static class EscapedWrites
     {
         if (AreWatched)
         {
-            Warn(target);
+            ThrowIfNotEntered(target);
             if (Fence?.ForbidsWrite(target) == true)
             {
                 throw Rejection(target);
             }
         }
     }
-
-    /// <summary>Warns if the program has an open transaction that is not ambient.</summary>
-    public static void Warn(string target) => Latest.Value?.Open?.Action?.Client.Lines.WarnOutside(
-        OutsideWarning.NotEntered,
-        $"A write to {target} commits on its own, although a transaction from BeginAsync is open. That transaction is "
-        + "not ambient. To make the write part of it, call CcrAmbient.Enter(action), or use RunAsync. If the write is "
-        + "meant to commit on its own, use CcrAmbient.EnterNothing(). This is logged once.");
 
     /// <summary>Call it before RunAsync begins a transaction. It does not wait.</summary>
     public static void WarnOfNewTransaction() => _ = AreWatched ? Fence?.WarnOfNewTransactionAsync() : null;
@@ -87,6 +88,18 @@ internal static class EscapedWrites
         }
     }
 
+    private static void ThrowIfNotEntered(string target)
+    {
+        if (Unentered is not null)
+        {
+            throw new InvalidOperationException(
+                $"Nothing was written to {target}: the write would commit on its own, beside an open transaction from "
+                + "BeginAsync or CcrClient. That transaction is not ambient. To make the write part of it, put it in "
+                + "using (CcrAmbient.Enter(action)), or use CcrRuntime.RunAsync. If it is meant to commit on its own, "
+                + "put it in using (CcrAmbient.EnterNothing()).");
+        }
+    }
+
     private static TransactionAbortedException Rejection(string target) => new(
         $"This task was started in an attempt of RunAsync that did not commit, so nothing was written to {target}. "
         + "Await all tasks inside the work, for example with Task.WhenAll. For a write that must commit on its own, "
@@ -97,6 +110,8 @@ internal static class EscapedWrites
     private sealed class Begun(Begun? outer)
     {
         public AtomicAction? Action { get; set; }
+
+        public object? ScopeKey { get; } = CurrentScope.Key;
 
         public Begun? Open => Action?.State.IsOpen == true ? this : outer?.Open;
     }

@@ -5,8 +5,9 @@ using Ccr.Protocol.Messages;
 namespace Ccr.Client;
 
 /// <summary>
-/// Warns of HTTP requests that a transaction sends, and that its rollback cannot undo. It sees every SocketsHttpHandler
-/// that has an ActivityHeadersPropagator. Those for etcd and for forwarding between replicas have none.
+/// Sees the HTTP requests that a transaction sends, and that its rollback cannot undo. A write to a service is rejected
+/// before it is sent, and any other gets a warning. This covers every SocketsHttpHandler that has an
+/// ActivityHeadersPropagator. Those for etcd and for forwarding between replicas have none.
 /// </summary>
 /// <remarks>
 /// .NET asks a DiagnosticListener before it builds the event, so a request outside a transaction allocates only the
@@ -52,7 +53,8 @@ internal sealed class OutsideRequests : IObserver<DiagnosticListener>, IObserver
     {
         if (value.Name == Listener)
         {
-            value.Subscribe(this, static name => name == Sending && FindLog() is not null);
+            value.Subscribe(
+                this, static name => name == Sending && (FindLog() is not null || EscapedWrites.AreWatched));
         }
     }
 
@@ -60,12 +62,23 @@ internal sealed class OutsideRequests : IObserver<DiagnosticListener>, IObserver
     public void OnNext(KeyValuePair<string, object?> value)
     {
         // The event also arrives if only another subscriber has asked for it.
-        if (value.Key == Sending && FindLog() is { } log
-            && ServiceNames.Request.ValueOf(value.Value)
-                is HttpRequestMessage { RequestUri: { IsAbsoluteUri: true } address } request
-            && !IsRead(request) && !IsIgnored(request, address) && !IsSuppressedInEntered())
+        if (value.Key != Sending
+            || ServiceNames.Request.ValueOf(value.Value)
+                is not HttpRequestMessage { RequestUri: { IsAbsoluteUri: true } address } request
+            || IsRead(request) || IsIgnored(request, address))
         {
-            log.WarnOfRequest(request.Method.Method, DestinationOf(address));
+            return;
+        }
+
+        string? service = KnownAddresses.ServiceAt(address);
+        if (FindLog() is { } log && !IsSuppressedInEntered())
+        {
+            log.WarnOfRequest(
+                service is null ? request.Method.Method : throw WouldNotJoin(request, service), DestinationOf(address));
+        }
+        else if (service is not null)
+        {
+            EscapedWrites.Check(service);
         }
     }
 
@@ -109,6 +122,12 @@ internal sealed class OutsideRequests : IObserver<DiagnosticListener>, IObserver
             return null; // the scope is between Complete and Dispose, and a warning must not fail the request
         }
     }
+
+    private static InvalidOperationException WouldNotJoin(HttpRequestMessage request, string service) => new(
+        $"This {request.Method} request to the service {service} was not sent, because its client does not carry the "
+        + "transaction. Get the client from IHttpClientFactory. For gRPC, add "
+        + $"AddCcrInterceptor(\"{service}\") to the client. If the request is meant to commit on its own, send it in "
+        + "a TransactionScope with Suppress.");
 
     private static bool IsIgnored(HttpRequestMessage request, Uri address) =>
         Array.Exists(IgnoredHeaders, name => request.Headers.NonValidated.Contains(name))

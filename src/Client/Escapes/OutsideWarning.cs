@@ -18,9 +18,6 @@ internal static class OutsideWarning
     /// <summary>Drivers commit a scope without Ccr.</summary>
     public const string UnmanagedScope = "unmanaged-scope";
 
-    /// <summary>A transaction from BeginAsync is open, but was not entered.</summary>
-    public const string NotEntered = "not-entered";
-
     /// <summary>A task has outlived its failed attempt.</summary>
     public const string LateTask = "late-task";
 

@@ -25,6 +25,7 @@ public static class CcrGrpcExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         builder.Services.TryAddSingleton<CcrServerInterceptor>();
+        builder.Services.TryAddSingleton(new Http.GrpcJoining());
         builder.Services.Configure<GrpcServiceOptions>(static options =>
         {
             // A second one would take each call for a repetition, and wait for the first.

@@ -13,7 +13,7 @@ internal sealed class Attempt : IDisposable
     public const string NotOpen =
         "No open transaction has this token. Connect in each transaction, and do not keep the connection.";
 
-    private const string TokenPrefix = "ccr_";
+    private const string TokenPrefix = Ccr.Http.LostTransaction.TokenPrefix;
     private const int TokenDigits = 32;
 
     private readonly ExecutionContext _transaction = ExecutionContext.Capture()!;
@@ -38,10 +38,6 @@ internal sealed class Attempt : IDisposable
 
     /// <summary>The reason to report if the program gives up.</summary>
     public Exception? Cause => _failure ?? LastError;
-
-    /// <summary>True if the text has the form of a token, of any sidecar.</summary>
-    public static bool IsToken(string? text) =>
-        text?.Length == TokenPrefix.Length + TokenDigits && text.StartsWith(TokenPrefix, StringComparison.Ordinal);
 
     /// <summary>The transaction must roll back, whatever the program answers.</summary>
     public Exception Fail(Exception why) => Interlocked.CompareExchange(ref _failure, why, null) ?? why;

@@ -60,11 +60,6 @@ internal sealed partial class OutsideStatements(XaDatabase database, DbConnectio
             return;
         }
 
-        if (mayWrite)
-        {
-            EscapedWrites.Warn(database.Name);
-        }
-
         if (ReadOnly is { } sql && (needsGuard || (sql.InTransaction is null && Beginning().IsMatch(text)))
             && await EscapedWrites.AreForbiddenAsync(database.Name).ConfigureAwait(false))
         {

@@ -84,7 +84,12 @@ internal sealed class OutgoingCall<TRequest, TResponse>
         CallOptions options, Func<CallOptions, SentCall<TRequest, TResponse>> send)
     {
         // A copy: callers use one Metadata for many calls, or pass on that of the call which they serve.
-        Metadata headers = [.. (options.Headers ?? []).Where(static one => one.Key != ServiceRequest.GrpcHeader)];
+        Metadata headers =
+        [
+            .. (options.Headers ?? [])
+                .Where(static one => one.Key is not (ServiceRequest.GrpcHeader or ResponseMarks.AttemptHeader)),
+            new(ResponseMarks.AttemptHeader, "1"), // shows the transaction, if a gateway drops the context
+        ];
         try
         {
             headers.Add(ServiceRequest.GrpcHeader, (await ContextAsync(options).ConfigureAwait(false)).ToOctets());

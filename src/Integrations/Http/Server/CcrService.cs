@@ -25,7 +25,6 @@ public sealed partial class CcrService : IHostedService, IBranchResource, IAsync
     private readonly AnswerSpace _answers = new();
     private CcrServer? _server;
     private LocationKeeper? _place;
-    private LineLog? _lines;
     private NodeName _node;
     private long _incarnation, _activeAt;
 
@@ -81,7 +80,7 @@ public sealed partial class CcrService : IHostedService, IBranchResource, IAsync
             Program = _options.Name,
             Time = _time,
             Log = line => ServiceSession(_logger, line),
-            Warnings = _lines = new LineLog(_logger, Loggers),
+            Warnings = new LineLog(_logger, Loggers),
         };
         // Managers tell the key to those who begin a branch here; the Location Server would tell it to everybody.
         _place = Router is { Network.Certificate: not null } ? null : new LocationKeeper(options);
@@ -126,14 +125,6 @@ public sealed partial class CcrService : IHostedService, IBranchResource, IAsync
 
     /// <summary>Logs a warning, but not too many.</summary>
     internal void Warn(string line) => _warnings?.Say(line);
-
-    /// <summary>The sender may not report it: the proxy can run without Ccr, or without .NET's diagnostics.</summary>
-    internal void WarnOfLostTransaction() => _lines?.WarnOutside(
-        OutsideWarning.HttpRequest,
-        $"A request to {Name} was sent in a transaction, but has lost the header {RequestContext.Header} in a gateway "
-        + "or a forwarding service. It commits on its own, and a retry repeats it. Let a gateway pass that header on. "
-        + "In a service, call this one with a client of IHttpClientFactory. If it is meant so, remove the header "
-        + $"{ResponseMarks.AttemptHeader} too. This is logged once.");
 
     private static Task EndAsync(IAsyncDisposable? part) => part?.DisposeAsync().AsTask() ?? Task.CompletedTask;
 

@@ -50,20 +50,18 @@ internal sealed class ResponseMarker(HttpContext http, RequestContext context, C
 
         if (GrpcContextOf(http.Request) is { } grpcContext)
         {
+            // This rejection gets no mark, so that the caller can only roll back.
+            if (LostTransaction.TryRejectCall(http, grpcContext, service) is { } rejected)
+            {
+                return rejected;
+            }
+
             Of(http, grpcContext, service);
-        }
-        else if (HasLostTransaction(http.Request))
-        {
-            service.WarnOfLostTransaction();
+            return next(http);
         }
 
-        return next(http);
+        return LostTransaction.TryReject(http, service) ?? next(http);
     };
-
-    /// <summary>Only a request in a transaction counts its attempts, so a proxy has removed ccr-action.</summary>
-    private static bool HasLostTransaction(HttpRequest request) =>
-        request.Headers.ContainsKey(ResponseMarks.AttemptHeader) && !request.Headers.ContainsKey(RequestContext.Header)
-        && !OutsideRequests.IsRead(request.Method);
 
     private static async Task RunAsync(HttpContext http, RequestDelegate next)
     {

@@ -11,7 +11,7 @@ namespace Ccr.Sidecar;
 /// <summary>Copies requests and responses between Kestrel and HttpClient.</summary>
 internal static class HttpMessages
 {
-    public const string TokenHeader = "ccr-transaction";
+    public const string TokenHeader = Ccr.Http.LostTransaction.TokenHeader;
 
     private static readonly Task<byte[]> NoBody = Task.FromResult<byte[]>([]);
 

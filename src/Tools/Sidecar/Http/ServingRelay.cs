@@ -39,15 +39,6 @@ internal sealed partial class ServingRelay(CcrRuntime ccr, OpenAttempts attempts
         }
 
         bool joins = TransactionContext.Request is not null;
-        if (!joins && !HttpMessages.IsRead(http.Request)
-            && Attempt.IsToken(http.Request.Headers[HttpMessages.TokenHeader]))
-        {
-            await HttpMessages.RespondAsync(
-                http, StatusCodes.Status502BadGateway,
-                "This request has a token, but would commit outside its transaction, so it was not executed. Send it "
-                + "to /SERVICE/PATH at the port Sidecar:Calls of the caller's own sidecar.");
-            return;
-        }
 
         // A rollback cancels RequestAborted. Without a response, the caller would retry whatever the reason.
         try

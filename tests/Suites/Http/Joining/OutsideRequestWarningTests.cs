@@ -130,26 +130,6 @@ public sealed class OutsideRequestWarningTests(World world, ITestOutputHelper ou
         }
     }
 
-    [Fact]
-    public async Task A_service_warns_once_of_writes_that_have_lost_their_transaction_in_a_proxy()
-    {
-        WebApplication service = await StartServiceAsync(map: app => app.Map("/", () => "done"));
-        using HttpClient proxy = new() { BaseAddress = new Uri(service.Urls.First()) };
-        List<int> counts = [];
-        foreach ((HttpMethod method, bool isRelayed) in new[]
-        {
-            (HttpMethod.Post, false), (HttpMethod.Get, true), (HttpMethod.Post, true), (HttpMethod.Put, true),
-        })
-        {
-            using HttpRequestMessage request = new(method, "/");
-            request.Headers.Add(isRelayed ? ResponseMarks.AttemptHeader : "other", "1");
-            (await proxy.SendAsync(request)).EnsureSuccessStatusCode();
-            counts.Add(Log.Records.Count(one => one.GetStructuredStateValue("OutsideTransaction") == "http-request"));
-        }
-
-        Assert.Equal([0, 0, 1, 1], counts);
-    }
-
     private string NewHost() => $"api{Interlocked.Increment(ref _hosts)}.test";
 
     private async Task<string> SendAsync(HttpMethod method, string path = "")

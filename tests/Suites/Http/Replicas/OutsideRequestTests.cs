@@ -15,7 +15,7 @@ using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 
-/// <summary>A gateway removes the header ccr-action, so the depot's handler commits on its own.</summary>
+/// <summary>A gateway removes Ccr's headers, so the depot's handler commits on its own.</summary>
 [Trait("Category", "Integration")]
 public sealed class OutsideRequestTests(World world, ITestOutputHelper output) : ReplicaServiceTest(world, output)
 {
@@ -76,10 +76,8 @@ public sealed class OutsideRequestTests(World world, ITestOutputHelper output) :
         }
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task A_gRPC_call_is_not_repeated(bool joins)
+    [Fact]
+    public async Task A_gRPC_call_is_not_repeated()
     {
         Uri depot = await StartDepotAsync();
         GrpcService words = new();
@@ -90,13 +88,13 @@ public sealed class OutsideRequestTests(World world, ITestOutputHelper output) :
                 builder.WebHost.ConfigureKestrel(
                     kestrel => kestrel.ConfigureEndpointDefaults(one => one.Protocols = HttpProtocols.Http2));
                 builder.Services.AddSingleton(words).AddSingleton<IServiceMethodProvider<GrpcService>>(words);
-                _ = joins ? builder.Services.AddGrpc().AddCcrInterceptor() : builder.Services.AddGrpc();
+                builder.Services.AddGrpc().AddCcrInterceptor();
             },
             app => app.MapGrpcService<GrpcService>());
         words.Work = async (row, _) =>
         {
             await ChargeAsync(middle, depot, int.Parse(row, provider: null));
-            return joins ? throw new RpcException(new(StatusCode.Unavailable, "try again")) : "";
+            throw new RpcException(new(StatusCode.Unavailable, "try again"));
         };
         WebApplication shop = await StartShopAsync(middle);
         using GrpcChannel channel = GrpcChannel.ForAddress(middle.Urls.First());
@@ -140,6 +138,7 @@ public sealed class OutsideRequestTests(World world, ITestOutputHelper output) :
         gateway.Handle = attempt =>
         {
             attempt.Headers.Remove(RequestContext.Header);
+            attempt.Headers.Remove(ResponseMarks.AttemptHeader);
             return attempt.PassAsync();
         };
         return new Uri(gateway.Addresses[0]);

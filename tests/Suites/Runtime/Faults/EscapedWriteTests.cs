@@ -8,7 +8,7 @@ using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 
-/// <summary>A write that would commit beside its transaction is rejected, or is logged.</summary>
+/// <summary>A write that would commit beside its transaction is rejected.</summary>
 [Trait("Category", "Integration")]
 public sealed class EscapedWriteTests(Servers servers, ITestOutputHelper output) : TwoDatabasesTest(servers, output)
 {
@@ -265,9 +265,10 @@ public sealed class EscapedWriteTests(Servers servers, ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task A_write_beside_a_transaction_that_is_not_ambient_commits_with_one_warning()
+    public async Task A_write_beside_a_transaction_that_is_not_ambient_is_rejected_unless_it_is_declared()
     {
         Db orders = await DatabaseAsync("orders");
+        await orders.AskAsync($"CREATE FUNCTION put() RETURNS int LANGUAGE sql AS '{Insert} RETURNING 1'");
         await using CcrRuntime ccr = await StartAsync([orders]);
         await using Shop shop = ShopOf(ccr);
 
@@ -279,14 +280,17 @@ public sealed class EscapedWriteTests(Servers servers, ITestOutputHelper output)
                 await WriteAsync(ccr);
             }
 
-            Assert.Empty(Seen.Lines("from BeginAsync"));
             shop.Add(new Row { Id = 2 });
-            await shop.SaveChangesAsync();
-            await WriteAsync(ccr);
+            Exception error = await Assert.ThrowsAnyAsync<Exception>(() => shop.SaveChangesAsync());
+            Assert.Contains("CcrAmbient.Enter(action)", error.GetBaseException().Message);
+            await Assert.ThrowsAsync<InvalidOperationException>(() => WriteAsync(ccr));
+            await Assert.ThrowsAsync<PostgresException>(() => shop.Database.ExecuteSqlRawAsync("SELECT put()"));
+            await using NpgsqlConnection lent = ccr.OpenNpgsql("orders");
+            await Assert.ThrowsAsync<PostgresException>(() => lent.ExecuteAsync(Insert));
         }
 
-        Assert.Equal("3", await orders.AskAsync("SELECT count(*) FROM t"));
-        Assert.Contains("CcrAmbient.Enter(action)", Assert.Single(Seen.Lines("from BeginAsync")));
+        await shop.SaveChangesAsync();
+        Assert.Equal("3", await orders.AskAsync("SELECT sum(id) FROM t"));
     }
 
     [Fact]
