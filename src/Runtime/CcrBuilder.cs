@@ -25,6 +25,8 @@ public sealed partial class CcrBuilder
 
     internal List<NamedDatabase> Databases { get; } = [];
 
+    internal List<Uri> RepeatableHosts { get; } = [];
+
     internal LateSetup Late { get; } = new();
 
     internal IConfiguration? Configuration { get; private set; }
@@ -140,6 +142,23 @@ public sealed partial class CcrBuilder
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         Settings.Services[name] = address;
+        return this;
+    }
+
+    /// <summary>
+    /// Declares that a retry may repeat the requests to a host, such as a search API that takes POST. Without this
+    /// call, work that has sent a request other than a read is not retried.
+    /// </summary>
+    /// <param name="host">A name or an IP address, such as "search.example.com". A port may follow it.</param>
+    /// <exception cref="ArgumentException">It is not a host, for example because it has a scheme or a path.</exception>
+    public CcrBuilder AllowRepeatedRequests(string host)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(host);
+        RepeatableHosts.Add(!host.Contains('/', StringComparison.Ordinal)
+            && Uri.TryCreate($"host://{host}", UriKind.Absolute, out Uri? parsed)
+                ? parsed
+                : throw new ArgumentException(
+                    $"'{host}' is not a host: write it like search.example.com, or search:9200.", nameof(host)));
         return this;
     }
 

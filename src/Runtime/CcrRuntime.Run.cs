@@ -13,8 +13,9 @@ public sealed partial class CcrRuntime
     /// </summary>
     /// <remarks>
     /// After a serialization failure, a deadlock or another transient error, the work runs again in a new transaction.
-    /// So the work should have no effect outside the transaction. Inside another transaction, the work joins the outer
-    /// transaction, and runs once. The commit then waits for it, for at most five seconds by default.
+    /// It does not after an effect outside the transaction that Ccr can see, such as a POST request. Inside another
+    /// transaction, the work joins the outer transaction, and runs once. The commit then waits for it, for at most five
+    /// seconds by default.
     /// </remarks>
     /// <param name="work">
     /// The work. Its token is also cancelled when the transaction is rolled back, as at a timeout.

@@ -83,6 +83,9 @@ internal sealed class ActionState(AtomicActionId id)
     /// <summary>Set if a request may have taken effect outside the transaction. It outranks other reasons.</summary>
     public Refusal? EffectOutside => _effectOutside;
 
+    /// <summary>What the work has done that a retry would repeat. It does not prevent the commit.</summary>
+    public OutsideEffect Effect { get; } = new();
+
     /// <summary>Cancelled when the action is rolled back: nobody needs an answer of its Servers any more.</summary>
     public CancellationToken Undone
     {

@@ -95,6 +95,11 @@ internal static class CcrRetry
                 return false;
             }
 
+            if (action?.State.Effect.Explain(why) is { } final && final != why)
+            {
+                last = CcrOutcome.RolledBack(why = final, last.Damages);
+            }
+
             string? busy = action is null ? null : why.OverloadedService ?? RetryBudget.OverloadedServiceOf(action);
             NextStep step = AttemptVerdict.Of(new FailedAttempt
             {

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Runtime.CompilerServices;
 using Ccr.Protocol.Names;
 using Microsoft.Extensions.Logging;
 
@@ -8,22 +7,13 @@ namespace Ccr.Client;
 /// <summary>Gives lines for the operator to the program's delegate and to its logger, whichever it has.</summary>
 internal sealed partial class LineLog(Action<string>? log, ILoggerFactory? loggers, string category)
 {
-    private const int SaidMax = 1_000, DestinationsMax = 100;
-
-    private const string RequestAdvice =
-        "does not join the transaction that sends it. A rollback cannot undo it, and a retry repeats it. For a Ccr "
-        + "service, use a client of IHttpClientFactory with the address of AddService, or the interceptor for gRPC. "
-        + "Call other APIs from the outbox or from AfterCommit. If it is meant so, send it in a TransactionScope with "
-        + "Suppress, or under CcrAmbient.EnterNothing(). This is logged once for each destination.";
-
-    private static readonly ConditionalWeakTable<object, HashSet<string>> Destinations = [];
+    private const int SaidMax = 1_000;
 
     private readonly ILogger? _logger = loggers?.CreateLogger(category);
-    private readonly ILoggerFactory? _application = loggers;
     private readonly ConcurrentDictionary<string, bool> _said = new(StringComparer.Ordinal);
 
-    public LineLog(ILogger logger, ILoggerFactory? application = null)
-        : this(null, null, "") => (_logger, _application) = (logger, application);
+    public LineLog(ILogger logger)
+        : this(null, null, "") => _logger = logger;
 
     public void Warn(string line) => Write(LogLevel.Warning, line);
 
@@ -38,23 +28,6 @@ internal sealed partial class LineLog(Action<string>? log, ILoggerFactory? logge
 
     public void Write(LogLevel level, string line, string? outside = null) =>
         Write(line, logger => ClientNotice(logger, level, line, outside));
-
-    /// <summary>Warns once for each destination. The logs of one logger factory count together.</summary>
-    public void WarnOfRequest(string method, string destination)
-    {
-        HashSet<string> known = Destinations.GetOrCreateValue(_application ?? (object)this);
-        lock (known)
-        {
-            if (known.Count >= DestinationsMax || !known.Add(destination))
-            {
-                return;
-            }
-        }
-
-        Write(
-            $"A {method} request to {destination} {RequestAdvice}",
-            logger => RequestOutsideTransaction(logger, method, destination, OutsideWarning.HttpRequest));
-    }
 
     public void CallbackFailed(AtomicActionId action, Exception error) => Write(
         $"{action} has committed, but a callback of AfterCommit failed. {error}",
@@ -94,12 +67,6 @@ internal sealed partial class LineLog(Action<string>? log, ILoggerFactory? logge
     /// <remarks>Follow its advice, or run <c>ccrctl check</c>. Do not repeat work whose outcome is unknown.</remarks>
     [LoggerMessage(EventId = 1010, Message = "{Line}")]
     private static partial void ClientNotice(ILogger logger, LogLevel level, string line, string? OutsideTransaction);
-
-    /// <summary>A transaction has sent an HTTP request that a rollback cannot undo.</summary>
-    /// <remarks>Follow its advice. Do not let a retry repeat it.</remarks>
-    [LoggerMessage(1012, LogLevel.Warning, "A {Method} request to {Destination} " + RequestAdvice)]
-    private static partial void RequestOutsideTransaction(
-        ILogger logger, string method, string destination, string OutsideTransaction);
 
     /// <summary>A callback of <c>AfterCommit</c> has thrown.</summary>
     /// <remarks>Read its exception. Do not repeat the transaction: it has committed.</remarks>

@@ -17,6 +17,7 @@ internal sealed class RunAttempt(RunAttempt? previous)
     private AttemptFence? _fence;
     private Action? _beforeRetry;
     private ConcurrentDictionary<object, object?[]?>? _saved;
+    private ConcurrentDictionary<object, object?>? _tracked;
 
     public static RunAttempt? Current => Ambient.Value is { HasEnded: false } running ? running : null;
 
@@ -43,6 +44,17 @@ internal sealed class RunAttempt(RunAttempt? previous)
     /// <summary>The changed contexts (by ID) and entities (by reference), with their values if known.</summary>
     public ConcurrentDictionary<object, object?[]?> Saved =>
         LazyInitializer.EnsureInitialized(ref _saved, static () => new(1, 4, SavedComparer.Instance));
+
+    /// <summary>True if a context has begun to track an entity in this attempt, or in an earlier one.</summary>
+    public bool HasTracked => _tracked is not null || previous?.HasTracked == true;
+
+    /// <summary>Records that a context has begun to track an entity.</summary>
+    public void Track(object entity) => LazyInitializer
+        .EnsureInitialized(ref _tracked, static () => new(1, 4, ReferenceEqualityComparer.Instance))[entity] = null;
+
+    /// <summary>The latest attempt in which a context has begun to track this entity, or null.</summary>
+    public RunAttempt? LastToTrack(object entity) =>
+        _tracked?.ContainsKey(entity) == true ? this : previous?.LastToTrack(entity);
 
     /// <summary>
     /// Makes this attempt current for the rest of the calling method, which runs the work in a scope.

@@ -13,8 +13,8 @@ internal interface IScopeActions
     /// <summary>The action of a scope, or null if Ccr has not joined that scope.</summary>
     AtomicAction? Find(Transaction scope);
 
-    /// <summary>The log for a scope, also before Ccr has joined it. Null if Ccr is not running.</summary>
-    LineLog? LogOf(Transaction scope);
+    /// <summary>The same, but it also finds the action of a RunAsync whose work has not used Ccr yet.</summary>
+    AtomicAction? FindOpen(Transaction scope);
 
     /// <summary>The actions of the outer scopes that the running code has suspended.</summary>
     IEnumerable<AtomicAction> FindSuspended();

@@ -24,6 +24,31 @@ internal abstract partial class TransactionContext
         : Scope is { } scope ? Scopes?.Find(scope)?.Context
         : null;
 
+    /// <summary>
+    /// The transaction whose retry would repeat the running code, or null. Reading it joins no scope, does not count as
+    /// a use of a branch, and never throws.
+    /// </summary>
+    public static TransactionContext? Open => CurrentEntry is not { } entry
+        ? ScopeOrNull is { } scope ? Scopes?.FindOpen(scope)?.Context : null
+        : entry.Context is Root { Action.State.IsOpen: false } || (IgnoresScope && ScopeOrNull is null) ? null
+        : entry.Context;
+
+    /// <summary><see cref="Scope"/>, but null between Complete and Dispose.</summary>
+    public static Transaction? ScopeOrNull
+    {
+        get
+        {
+            try
+            {
+                return Scope;
+            }
+            catch (InvalidOperationException)
+            {
+                return null;
+            }
+        }
+    }
+
     /// <summary>The entered action, or the branch of a service's request. Null in a plain scope.</summary>
     public static TransactionContext? Entered => CurrentEntry?.Use();
 

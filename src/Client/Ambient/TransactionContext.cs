@@ -17,6 +17,9 @@ internal abstract partial class TransactionContext
     /// <summary>The log for warnings about the application's code.</summary>
     public abstract LineLog Lines { get; }
 
+    /// <inheritdoc cref="ActionState.Effect"/>
+    public abstract OutsideEffect Effect { get; }
+
     /// <summary>This process's branch in a database, or null.</summary>
     public abstract IApplicationBranch? Find(string database);
 
@@ -45,6 +48,8 @@ internal abstract partial class TransactionContext
         public override AtomicActionId Id => action.Id;
 
         public override LineLog Lines => action.Client.Lines;
+
+        public override OutsideEffect Effect => action.State.Effect;
 
         public override IApplicationBranch? Find(string database) => action.Find(database);
 
@@ -90,6 +95,8 @@ internal abstract partial class TransactionContext
         public override AtomicActionId Id => branch.Action;
 
         public override LineLog Lines => branch.ServerOptions.Warnings;
+
+        public override OutsideEffect Effect => branch.Effect;
 
         public override IApplicationBranch? Find(string database) => branch.Find(database);
 

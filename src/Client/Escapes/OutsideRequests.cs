@@ -1,12 +1,11 @@
 using System.Diagnostics;
-using System.Transactions;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Client;
 
 /// <summary>
 /// Sees the HTTP requests that a transaction sends, and that its rollback cannot undo. A write to a service is rejected
-/// before it is sent, and any other gets a warning. This covers every SocketsHttpHandler that has an
+/// before it is sent, and any other forbids a retry. This covers every SocketsHttpHandler that has an
 /// ActivityHeadersPropagator. Those for etcd and for forwarding between replicas have none.
 /// </summary>
 /// <remarks>
@@ -37,6 +36,10 @@ internal sealed class OutsideRequests : IObserver<DiagnosticListener>, IObserver
     private static readonly Lazy<IDisposable> Subscription =
         new(static () => DiagnosticListener.AllListeners.Subscribe(new OutsideRequests()));
 
+    /// <summary>Also true in a scope that Ccr has not joined yet.</summary>
+    private static bool IsInTransaction => TransactionContext.Open is not null
+        || (!TransactionContext.IsEntered && TransactionContext.ScopeOrNull is not null);
+
     /// <summary>Starts to listen, for the rest of the process. Call it before a transaction can be ambient.</summary>
     public static void Watch() => _ = Subscription.Value;
 
@@ -54,7 +57,7 @@ internal sealed class OutsideRequests : IObserver<DiagnosticListener>, IObserver
         if (value.Name == Listener)
         {
             value.Subscribe(
-                this, static name => name == Sending && (FindLog() is not null || EscapedWrites.AreWatched));
+                this, static name => name == Sending && (IsInTransaction || EscapedWrites.AreWatched));
         }
     }
 
@@ -70,15 +73,18 @@ internal sealed class OutsideRequests : IObserver<DiagnosticListener>, IObserver
             return;
         }
 
-        string? service = KnownAddresses.ServiceAt(address);
-        if (FindLog() is { } log && !IsSuppressedInEntered())
+        if (KnownAddresses.ServiceAt(address) is { } service)
         {
-            log.WarnOfRequest(
-                service is null ? request.Method.Method : throw WouldNotJoin(request, service), DestinationOf(address));
+            EscapedWrites.Check(IsInTransaction ? throw WouldNotJoin(request, service) : service);
         }
-        else if (service is not null)
+        else if (!KnownAddresses.IsRepeatable(address))
         {
-            EscapedWrites.Check(service);
+            (TransactionContext.Open ?? (EscapedWrites.AreWatched ? EscapedWrites.Unentered?.Context : null))?.Effect
+                .Note(
+                    $"The work has sent a {request.Method} request to {DestinationOf(address)}, which a rollback "
+                    + "cannot undo. Send it from AfterCommit or the outbox. If it may be repeated, send it in a "
+                    + $"TransactionScope with Suppress, or call AllowRepeatedRequests(\"{address.IdnHost}\") in "
+                    + "AddCcr.");
         }
     }
 
@@ -90,37 +96,6 @@ internal sealed class OutsideRequests : IObserver<DiagnosticListener>, IObserver
     /// <inheritdoc/>
     public void OnError(Exception error)
     {
-    }
-
-    /// <summary>The log of the open transaction, or null. This joins no scope, and uses no branch.</summary>
-    private static LineLog? FindLog()
-    {
-        if (!TransactionContext.IsEntered)
-        {
-            return ScopeOrNull() is { } scope ? TransactionContext.Scopes?.LogOf(scope) : null;
-        }
-
-        return (TransactionContext.Request ?? TransactionContext.Entered) switch
-        {
-            TransactionContext.Subordinate { Branch.Slot.Stage: BranchStage.Begun } request => request.Lines,
-            TransactionContext.Root { Action.State.IsOpen: true } root => root.Lines,
-            _ => null,
-        };
-    }
-
-    /// <summary>Ccr ignores a scope in an entered transaction, but Suppress still states the intent.</summary>
-    private static bool IsSuppressedInEntered() => TransactionContext.IgnoresScope && ScopeOrNull() is null;
-
-    private static Transaction? ScopeOrNull()
-    {
-        try
-        {
-            return TransactionContext.Scope;
-        }
-        catch (InvalidOperationException)
-        {
-            return null; // the scope is between Complete and Dispose, and a warning must not fail the request
-        }
     }
 
     private static InvalidOperationException WouldNotJoin(HttpRequestMessage request, string service) => new(

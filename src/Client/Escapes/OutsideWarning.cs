@@ -12,9 +12,6 @@ internal static class OutsideWarning
     /// <summary>A request has succeeded at a service that has not joined.</summary>
     public const string Service = "service";
 
-    /// <summary>An HTTP request that is not a read does not join the transaction.</summary>
-    public const string HttpRequest = "http-request";
-
     /// <summary>Drivers commit a scope without Ccr.</summary>
     public const string UnmanagedScope = "unmanaged-scope";
 

@@ -59,11 +59,6 @@ public sealed class BranchContext
     /// </summary>
     public bool Refuse(Refusal refusal)
     {
-        if (refusal.Code == RefusalCode.EffectOutside)
-        {
-            EffectOutside ??= refusal;
-        }
-
         NoteOverload(refusal.OverloadedService);
         NoteOtherCause(CcrRetry.IsPassing(refusal));
         if (OverloadedService is { } service)
@@ -71,17 +66,22 @@ public sealed class BranchContext
             refusal = refusal with { OverloadedService = service };
         }
 
-        return _owner.Refuse(this, refusal.Code == RefusalCode.Resource && _transientCause is { } code
+        refusal = Explain(refusal.Code == RefusalCode.Resource && _transientCause is { } code
             ? refusal with { Code = code }
-            : Explain(refusal));
+            : refusal);
+        EffectOutside ??= refusal.Code == RefusalCode.EffectOutside ? refusal : null;
+        return _owner.Refuse(this, refusal);
     }
 
     /// <summary>An event that lets later work fail with errors that do not name it, and what to do about it.</summary>
     internal string? LikelyCause { get; set; }
 
-    internal Refusal Explain(Refusal why) => why.Code == RefusalCode.Resource && LikelyCause is { } cause
+    internal Refusal Explain(Refusal why) => Effect.Explain(why.Code == RefusalCode.Resource && LikelyCause is { } cause
         ? why with { Text = $"{cause} The handler's error was: {why.Text}" }
-        : why;
+        : why);
+
+    /// <inheritdoc cref="ActionState.Effect"/>
+    internal OutsideEffect Effect { get; } = new();
 
     /// <summary>The service whose overload has failed the branch: this one, or one below it.</summary>
     internal string? OverloadedService { get; private set; }

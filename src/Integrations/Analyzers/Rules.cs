@@ -17,10 +17,6 @@ internal static class Rules
         "CCR103", "A task in the work is not awaited",
         "This task can still run after the transaction has ended. Await it");
 
-    public static DiagnosticDescriptor NotAmbient { get; } = Warning(
-        "CCR104", "A context writes after BeginAsync",
-        "{0} commits on its own, because the transaction of BeginAsync is not ambient. Use RunAsync");
-
     public static DiagnosticDescriptor DriverConnection { get; } = Warning(
         "CCR105", "A driver's connection writes in a request handler or after Enter",
         "'{0}' does not join the transaction here, so its writes commit on their own. Get the connection from "

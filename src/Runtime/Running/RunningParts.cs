@@ -105,7 +105,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
         scopes = scopes.Time == new CcrTransactionsOptions().Time ? scopes with { Time = Time } : scopes;
         Transactions = Keep(new CcrTransactions(
             Client, setup.Databases.Values, scopes with { LoggerFactory = scopes.LoggerFactory ?? setup.Loggers }));
-        Keep(new KnownAddresses(setup.Services.Find));
+        Keep(new KnownAddresses(setup.Services.Find, setup.Code.RepeatableHosts));
         Questions = Keep(new ManagerQueries(() => Layout.ManagerSocket, Time));
         await Task.WhenAll(setup.Registered.Zip(reached, (one, app) => CheckRecoveryAsync(one.Name, app, cancellation)))
             .ConfigureAwait(false);

@@ -24,17 +24,22 @@ internal static class EfCoreNames
     public static readonly List<LibraryUse> Rows = [];
 
     public static readonly LibraryUse Saves = Rows.Guarantee(
-        "Recognizes a context that has saved in a failed attempt.", "SaveChanges is rejected in RunAsync.");
+        "Recognizes a context that was used in a failed attempt.", "SaveChanges is rejected in RunAsync.");
 
     public static readonly NamedMember
         Context = Saves.Property($"{Events}.DbContextEventData, {Core}", "Context"),
-        ContextId = Saves.Property($"{Core}.DbContext, {Core}", "ContextId");
+        ContextId = Saves.Property($"{Core}.DbContext, {Core}", "ContextId"),
+        TrackedEntry = Saves.Property($"{Events}.EntityEntryEventData, {Core}", "EntityEntry"),
+        Tracker = Saves.Property($"{Core}.DbContext, {Core}", "ChangeTracker"),
+        Entries = Saves.Method($"{Core}.ChangeTracking.ChangeTracker, {Core}", "Entries", ""),
+        Entity = Saves.Property($"{Core}.ChangeTracking.EntityEntry, {Core}", "Entity", "Object");
 
     public static readonly LibraryUse Commands = Rows.Convenience(
-        "Sees the commands of a context without `UseCcr`.", "The warnings about such a context are missing or wrong.");
+        "Sees the commands of a context without `UseCcr`.", "Its write outside the transaction is seen too late.");
 
     public static readonly NamedMember
         CommandConnection = Commands.Property(CommandEvent, "Connection", "DbConnection"),
+        Command = Commands.Property($"{Events}.CommandEventData, {Relational}", "Command", "DbCommand"),
         CommandSource = Commands.Property(CommandEvent, "CommandSource", "CommandSource"),
         LinqQuery = Commands.Field(Origins, "LinqQuery"),
         SqlQuery = Commands.Field(Origins, "FromSqlQuery"),

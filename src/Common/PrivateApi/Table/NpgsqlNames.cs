@@ -76,6 +76,12 @@ internal static class NpgsqlNames
 
     public static readonly NamedMember CreateCommand = Handlers.Method(Session, "CreateCommand", "String");
 
+    public static readonly LibraryUse Writes = Rows.Guarantee(
+        "Sees that a command has run on an enlisted connection.",
+        "While one is enlisted, a write on another connection is not seen.", EnlistedConnector);
+
+    public static readonly NamedMember Backend = Writes.Property(Session, "BackendProcessId", "Int32");
+
     public static readonly LibraryUse Votes = Rows.Convenience(
         "Votes for an enlisted connection that has failed.",
         "In assisted mode a connection that fails to prepare keeps its locks until it is closed.");

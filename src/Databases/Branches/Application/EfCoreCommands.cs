@@ -8,7 +8,7 @@ namespace Ccr.Resources.Xa;
 
 /// <summary>A command that EF Core executes on a driver's connection during a transaction.</summary>
 /// <param name="Connection">The connection.</param>
-/// <param name="Scope">Null in an entered action, or in the transaction of a service's caller.</param>
+/// <param name="Scope">Null where drivers see no transaction, as in an entered action.</param>
 /// <param name="Context">The class of the DbContext.</param>
 /// <param name="Writes">False for a query.</param>
 internal readonly record struct StockCommand(DbConnection Connection, Transaction? Scope, string Context, bool Writes);
@@ -77,7 +77,7 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
                 Warn(database);
             }
         }
-        else if (scope is not null || TransactionContext.Entered is not null)
+        else if (scope is not null || TransactionContext.Open is not null || EscapedWrites.AreWatched)
         {
             string context = EfCoreNames.Context.ValueOf(value.Value)?.GetType().Name ?? "DbContext";
             s_inScope?.Invoke(new StockCommand(connection, scope, context, Writes(value.Value)));
@@ -130,7 +130,9 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
 
     private static bool Writes(object? command) => $"{EfCoreNames.CommandSource.ValueOf(command)}" is var source
         && source != EfCoreNames.LinqQuery.Name && source != EfCoreNames.SqlQuery.Name
-        && source != EfCoreNames.ValueGenerator.Name && source != EfCoreNames.Migrations.Name;
+        && source != EfCoreNames.ValueGenerator.Name && source != EfCoreNames.Migrations.Name
+        && (EfCoreNames.Command.ValueOf(command) is not DbCommand { CommandText: var sql }
+            || OutsideStatements.Writes(sql) != false);
 
     /// <summary>
     /// True for <see cref="XaConnection.Inner"/> and the copies of it that the application has borrowed.

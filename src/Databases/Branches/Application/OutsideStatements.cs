@@ -38,6 +38,11 @@ internal sealed partial class OutsideStatements(XaDatabase database, DbConnectio
             ? EscapedWrites.CheckAsync(database)
             : default;
 
+    /// <summary>True for SQL that writes, false for a query or a setting, and null if the text does not tell.</summary>
+    public static bool? Writes(string sql) => Quoted().Replace(sql, " ") is var code && WritingStatement().IsMatch(code)
+        ? true
+        : WritingWord().IsMatch(code) || OtherThanQuery().IsMatch(code) ? null : false;
+
     /// <summary>Called before a statement, while that statement has exclusive use of the session.</summary>
     public async ValueTask BeforeStatementAsync(
         IDriverStatement statement, bool callsRoutine, DbTransaction? transaction, bool blocks)

@@ -113,7 +113,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
             Begin(statement, by);
             SettingEffects? effects = EffectsOf(by);
             Blocking.Run(ApplySettingsAsync(statement, effects, owner, blocks: true, CancellationToken.None));
-            T result = Keep(execute(statement), by);
+            T result = Keep(DriverSpans.StartOwn(statement, execute, static (own, run) => run(own)), by);
             Blocking.Run(RecordSettingsAsync(effects, owner, blocks: true, CancellationToken.None));
             return result;
         }
@@ -154,7 +154,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
             Begin(statement, by);
             SettingEffects? effects = EffectsOf(by);
             await ApplySettingsAsync(statement, effects, owner, blocks: false, cancellation).ConfigureAwait(false);
-            T result = Keep(await execute(statement, cancellation).ConfigureAwait(false), by);
+            T result = Keep(await DriverSpans.StartOwn(statement, cancellation, execute).ConfigureAwait(false), by);
             await RecordSettingsAsync(effects, owner, blocks: false, CancellationToken.None).ConfigureAwait(false);
             return result;
         }

@@ -78,9 +78,12 @@ internal sealed class OpenTransaction(object owner)
     /// <summary>
     /// True for the driver's connection of a branch, and for the copies of it that the application has borrowed.
     /// </summary>
-    public static bool HasSession(DbConnection connection)
+    public static bool HasSession(DbConnection connection) =>
+        HasSession(DriverTraits.BackendOf(connection), connection);
+
+    /// <summary>The same for a session's number on its server.</summary>
+    public static bool HasSession(int backend, DbConnection? connection = null)
     {
-        int backend = DriverTraits.BackendOf(connection);
         lock (Lock)
         {
             return All.SelectMany(one => one.Tickets).Any(ticket => ticket.Branch?.Connection.Inner is { } inner

@@ -8,13 +8,33 @@ namespace Ccr.Resources.Xa;
 /// </summary>
 internal static class DriverSpans
 {
-    // Listeners subscribe by name, so these sources have the same listeners as the drivers' own.
+    // Listeners subscribe by name, so these sources have the same listeners as the drivers' own. They have no version,
+    // by which Ccr's own listener leaves them out.
     private static readonly ActivitySource Npgsql = new("Npgsql"), MySqlConnector = new("MySqlConnector");
 
     private static Activity? s_unsampled;
 
+    /// <summary>True while this thread starts a command on a connection of Ccr.</summary>
+    [field: ThreadStatic]
+    public static bool IsOwnCommand { get; private set; }
+
     /// <summary>True if a command of Npgsql would now become a span of the application's trace.</summary>
     public static bool IsNpgsqlTraced => Npgsql.HasListeners() && Activity.Current is not null;
+
+    /// <summary>Starts a command on a connection of Ccr. A driver begins its span before its first wait.</summary>
+    public static T StartOwn<TCommand, TState, T>(TCommand command, TState state, Func<TCommand, TState, T> start)
+    {
+        bool before = IsOwnCommand;
+        IsOwnCommand = true;
+        try
+        {
+            return start(command, state);
+        }
+        finally
+        {
+            IsOwnCommand = before;
+        }
+    }
 
     public static Scope BeginNoTrace()
     {

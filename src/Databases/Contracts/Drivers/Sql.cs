@@ -44,8 +44,9 @@ internal static class Sql
         using DbCommand command = CommandOf(connection, text);
         using DriverCancellation driver = new(cancel);
         return blocks
-            ? command.ExecuteNonQuery()
-            : await command.ExecuteNonQueryAsync(driver.Token).ConfigureAwait(false);
+            ? DriverSpans.StartOwn(command, 0, static (own, _) => own.ExecuteNonQuery())
+            : await DriverSpans.StartOwn(command, driver.Token, static (own, stop) => own.ExecuteNonQueryAsync(stop))
+                .ConfigureAwait(false);
     }
 
     /// <summary>Returns false if the statement or the connection has failed.</summary>
@@ -97,8 +98,10 @@ internal static class Sql
         using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
         using DbCommand command = CommandOf(connection, text);
         using DriverCancellation driver = new(cancel);
-        object? value =
-            blocks ? command.ExecuteScalar() : await command.ExecuteScalarAsync(driver.Token).ConfigureAwait(false);
+        object? value = blocks
+            ? DriverSpans.StartOwn(command, 0, static (own, _) => own.ExecuteScalar())
+            : await DriverSpans.StartOwn(command, driver.Token, static (own, stop) => own.ExecuteScalarAsync(stop))
+                .ConfigureAwait(false);
         return value is DBNull ? null : value;
     }
 
@@ -111,7 +114,8 @@ internal static class Sql
         using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
         using DbCommand command = CommandOf(connection, text, parameters);
         using DriverCancellation driver = new(cancel);
-        DbDataReader reader = await command.ExecuteReaderAsync(driver.Token).ConfigureAwait(false);
+        DbDataReader reader = await DriverSpans
+            .StartOwn(command, driver.Token, static (own, stop) => own.ExecuteReaderAsync(stop)).ConfigureAwait(false);
         await using ConfiguredAsyncDisposable closing = reader.ConfigureAwait(false);
         do
         {

@@ -86,10 +86,15 @@ internal sealed class OutgoingCall<TRequest, TResponse>
         // A copy: callers use one Metadata for many calls, or pass on that of the call which they serve.
         Metadata headers =
         [
-            .. (options.Headers ?? [])
-                .Where(static one => one.Key is not (ServiceRequest.GrpcHeader or ResponseMarks.AttemptHeader)),
+            .. (options.Headers ?? []).Where(static one => one.Key
+                is not (ServiceRequest.GrpcHeader or ResponseMarks.AttemptHeader or OutsideEffect.AcceptedHeader)),
             new(ResponseMarks.AttemptHeader, "1"), // shows the transaction, if a gateway drops the context
         ];
+        if (_request.Effect.IsAccepted)
+        {
+            headers.Add(OutsideEffect.AcceptedHeader, "1");
+        }
+
         try
         {
             headers.Add(ServiceRequest.GrpcHeader, (await ContextAsync(options).ConfigureAwait(false)).ToOctets());
@@ -202,6 +207,7 @@ internal sealed class OutgoingCall<TRequest, TResponse>
     private void Succeeded()
     {
         _cancelling.Unregister();
+        _request.Effect.NoteHeader(Sent.GetTrailers().GetValue(OutsideEffect.Header));
         if (Sent.GetTrailers().Get(CallEnd.Trailer) is null)
         {
             throw new CcrRefusedException(_request.SucceededOutside(
@@ -216,6 +222,7 @@ internal sealed class OutgoingCall<TRequest, TResponse>
     /// <exception cref="CcrRefusedException">The failure is a refusal by the service.</exception>
     private async Task FailedAsync(Exception failure)
     {
+        _request.Effect.NoteHeader((failure as RpcException)?.Trailers.GetValue(OutsideEffect.Header));
         _request.ReadOverload((failure as RpcException)?.Trailers.GetValue(OverloadSigns.Header));
         _cancelling.Unregister();
         if (_deadline <= DateTime.UtcNow && !(failure is RpcException late && CallEnd.IsAnswer(late.StatusCode)))

@@ -47,6 +47,7 @@ internal sealed class IncomingCall<TResponse>(
     private async Task HandleAsync(BranchContext branch, CancellationToken either)
     {
         branch.Work.NoteHandler(call.Method);
+        branch.Effect.IsAccepted |= call.RequestHeaders.Get(OutsideEffect.AcceptedHeader) is not null;
         try
         {
             await handler(new BranchCallContext(call, recorder.WriteHeadersAsync, either)).ConfigureAwait(false);
@@ -68,6 +69,13 @@ internal sealed class IncomingCall<TResponse>(
             branch.NoteError(e);
             GiveUp(branch, e);
             throw;
+        }
+        finally
+        {
+            if (branch.Effect.HeaderValue is { } effect)
+            {
+                call.ResponseTrailers.Add(OutsideEffect.Header, effect);
+            }
         }
 
         if (branch.EffectOutside is { } outside)

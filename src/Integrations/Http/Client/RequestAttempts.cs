@@ -111,6 +111,11 @@ internal sealed class RequestAttempts(HttpRequestMessage request, string context
             call.ForbidRetry(_effectOutside = below);
         }
 
+        if (response.Headers.NonValidated.TryGetValues(OutsideEffect.Header, out var effect))
+        {
+            call.Effect.NoteHeader(effect.ToString());
+        }
+
         if (response.Headers.NonValidated.TryGetValues(OverloadSigns.Header, out var overloaded))
         {
             call.ReadOverload(overloaded.ToString());
@@ -225,7 +230,9 @@ internal sealed class RequestAttempts(HttpRequestMessage request, string context
     {
         message.Headers.Remove(RequestContext.Header);
         message.Headers.Remove(ResponseMarks.AttemptHeader);
+        message.Headers.Remove(OutsideEffect.AcceptedHeader);
         message.Headers.Add(RequestContext.Header, context);
+        _ = call.Effect.IsAccepted && message.Headers.TryAddWithoutValidation(OutsideEffect.AcceptedHeader, "1");
         if (attempt is { } number)
         {
             message.Headers.Add(ResponseMarks.AttemptHeader, number.ToString(CultureInfo.InvariantCulture));

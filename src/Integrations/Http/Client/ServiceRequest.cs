@@ -29,6 +29,9 @@ internal abstract class ServiceRequest(string server)
     /// <summary>True when the service marks its responses; known once the context is there.</summary>
     public bool ServiceMarks { get; private set; }
 
+    /// <inheritdoc cref="ActionState.Effect"/>
+    public abstract OutsideEffect Effect { get; }
+
     protected virtual TransactionWatch? Watch => null;
 
     /// <summary>True if the transaction is known to be rolled back, which cancels its requests.</summary>
@@ -237,6 +240,8 @@ internal abstract class ServiceRequest(string server)
     {
         private readonly ActionRequest _request = action.BeginRequest();
 
+        public override OutsideEffect Effect => action.State.Effect;
+
         protected override TransactionWatch? Watch => action.State.Watch;
 
         protected override bool IsRolledBack => action.State.Outcome is not null;
@@ -286,6 +291,8 @@ internal abstract class ServiceRequest(string server)
     private sealed class OfBranch(string server, BranchContext branch) : ServiceRequest(server)
     {
         private readonly RequestNumber _number = RequestNumbers.Of(branch).Next();
+
+        public override OutsideEffect Effect => branch.Effect;
 
         protected override bool IsRolledBack => branch.Stopped.IsCancellationRequested;
 

@@ -62,7 +62,6 @@ internal sealed class HttpSupport : IHttpSupport
         bind(options);
         (options.Name, options.NodeData) = (name, node);
         CcrService service = new(Options.Create(options), TimeProvider.System, loggers.CreateLogger<CcrService>());
-        service.Loggers = loggers;
         service.Router = network is null ? null : new ReplicaRouter(service, network);
         await service.StartAsync(cancellation).ConfigureAwait(false);
         return (service, service.Server!.Registered);

@@ -72,6 +72,7 @@ internal sealed class CcrActionMiddleware(RequestDelegate next, CcrService servi
         async Task HandleAsync(BranchContext branch, CancellationToken either)
         {
             marker.Branch = branch;
+            branch.Effect.IsAccepted |= http.Request.Headers.ContainsKey(OutsideEffect.AcceptedHeader);
             using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(
                 context.Request is null ? either : branch.Stopped);
             using CancellationTokenRegistration cut = recorder.StopWhenCut(stop, aborted);

@@ -46,9 +46,6 @@ public sealed partial class CcrService : IHostedService, IBranchResource, IAsync
     /// <summary>Null unless the manager is embedded by AddCcr. Set before the start.</summary>
     internal ReplicaRouter? Router { get; set; }
 
-    /// <summary>The application's loggers, under AddCcr. Set before the start.</summary>
-    internal ILoggerFactory? Loggers { get; set; }
-
     /// <inheritdoc/>
     public Task StartAsync(CancellationToken cancellationToken)
     {
@@ -80,7 +77,7 @@ public sealed partial class CcrService : IHostedService, IBranchResource, IAsync
             Program = _options.Name,
             Time = _time,
             Log = line => ServiceSession(_logger, line),
-            Warnings = new LineLog(_logger, Loggers),
+            Warnings = new LineLog(_logger),
         };
         // Managers tell the key to those who begin a branch here; the Location Server would tell it to everybody.
         _place = Router is { Network.Certificate: not null } ? null : new LocationKeeper(options);

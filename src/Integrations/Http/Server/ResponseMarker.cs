@@ -109,6 +109,11 @@ internal sealed class ResponseMarker(HttpContext http, RequestContext context, C
             EffectOutsideHeader.Write(http.Response, outside);
         }
 
+        if (Branch?.Effect.HeaderValue is { } effect)
+        {
+            http.Response.Headers[OutsideEffect.Header] = effect;
+        }
+
         ResponseKind kind = Kind();
         if (!http.Response.Headers.ContainsKey(CcrActionMiddleware.RefusedHeader))
         {

@@ -143,7 +143,7 @@ internal sealed class InboxRun
         private async Task TransactAsync(WorkNeeds needs, CancellationToken abort)
         {
             WorkNeeds.Current = needs;
-            CcrRunOptions options = owner._options with { ShouldRetry = ShouldRetry };
+            CcrRunOptions options = owner._options with { ShouldRetry = ShouldRetry, IsOfConsumer = true };
             await owner._ccr.RunAsync(cancel => WorkAsync(cancel, abort), options, abort).ConfigureAwait(false);
         }
 

@@ -16,6 +16,9 @@ internal sealed class AmbientScopes : IScopeActions
     private static CcrTransactions[] s_live = [];
     private static bool s_isSource;
 
+    /// <summary>The databases that were added to any runtime of this process.</summary>
+    public static IEnumerable<XaDatabase> Databases => Volatile.Read(ref s_live).SelectMany(one => one.Databases);
+
     public static void Add(CcrTransactions transactions)
     {
         lock (Change)
@@ -29,6 +32,7 @@ internal sealed class AmbientScopes : IScopeActions
                     && TransactionContext.Scope is { } scope ? scopes.Join(scope, database: null) : null);
                 EfCoreCommands.ReportTo(OnStockCommand, Warn);
                 OutsideRequests.Watch();
+                DriverWrites.Watch();
             }
         }
     }
@@ -61,10 +65,17 @@ internal sealed class AmbientScopes : IScopeActions
         ? Join(scope, database: null)
         : null;
 
-    public LineLog? LogOf(Transaction scope)
+    public AtomicAction? FindOpen(Transaction scope)
     {
-        CcrTransactions[] live = Volatile.Read(ref s_live);
-        return (Array.Find(live, one => one.Has(scope)) ?? live.FirstOrDefault())?.Lines;
+        foreach (CcrTransactions one in Volatile.Read(ref s_live))
+        {
+            if (one.FindAction(scope) is { } action)
+            {
+                return action;
+            }
+        }
+
+        return null;
     }
 
     public IEnumerable<AtomicAction> FindSuspended() => SuspendedScopes.Find()
@@ -76,7 +87,7 @@ internal sealed class AmbientScopes : IScopeActions
         CcrTransactions[] live = Volatile.Read(ref s_live);
         if (command.Scope is not { } scope)
         {
-            live.FirstOrDefault()?.StockScopes.WarnIfOutside(command);
+            live.FirstOrDefault()?.StockScopes.ExecutesWithoutScope(command);
         }
         else if (TransactionContext.IsInHandlerRun)
         {

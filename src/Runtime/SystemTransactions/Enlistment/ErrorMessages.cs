@@ -92,6 +92,11 @@ internal static class ErrorMessages
         + "transaction, register the context with UseCcr, and without Enlist=false. If it is meant so, use "
         + "TransactionScopeOption.Suppress, or CcrAmbient.EnterNothing() in a service. This is logged once.";
 
+    public static string ContextWouldMiss(string context, string database) =>
+        $"The DbContext {context} has not written to {database}, because its connection is not part of the "
+        + "transaction. Register the context with UseCcr. If the write is meant to commit on its own, put it in a "
+        + "TransactionScope with Suppress.";
+
     public static string TimeOver(TimeSpan after) => string.Create(CultureInfo.InvariantCulture,
         $"The transaction timed out after {after.TotalSeconds:0.0} s. It was rolled back, and its running statements "
         + $"were cancelled. Give the TransactionScope a longer timeout, or do less work in it. For RunAsync, set "

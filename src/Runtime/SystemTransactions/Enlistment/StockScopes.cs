@@ -7,9 +7,9 @@ using Ccr.Resources.Xa;
 namespace Ccr.SystemTransactions;
 
 /// <summary>
-/// Warns once of a scope that unmanaged driver connections commit in two phases without Ccr, and of a write outside the
-/// transaction. Neither System.Transactions nor the drivers report enlistments, so this is noticed only when EF Core
-/// executes a command.
+/// Rejects a context's write that would miss its transaction. Warns once of a scope that unmanaged driver connections
+/// commit in two phases without Ccr. Neither System.Transactions nor the drivers report enlistments, so that is noticed
+/// only when EF Core executes a command.
 /// </summary>
 internal sealed partial class StockScopes(CcrTransactions owner)
 {
@@ -63,8 +63,40 @@ internal sealed partial class StockScopes(CcrTransactions owner)
         }
     }
 
+    /// <summary>
+    /// Checks a command where its driver sees no transaction: in an entered one, beside one that is not entered, or in
+    /// a task of a failed attempt.
+    /// </summary>
+    public void ExecutesWithoutScope(StockCommand command)
+    {
+        DbConnection connection = command.Connection;
+        if (!command.Writes || OpenTransaction.HasSession(connection))
+        {
+            return;
+        }
+
+        if (TransactionContext.Open is null)
+        {
+            if (!OptsOut(command) && AmbientScopes.Databases.FirstOrDefault(one => ConnectsTo(one, connection))
+                is { } database)
+            {
+                EscapedWrites.Check(database.Name);
+            }
+        }
+        else if (OptsOut(command))
+        {
+            WarnIfOutside(command);
+        }
+        else
+        {
+            throw new InvalidOperationException(ErrorMessages.ContextWouldMiss(command.Context, connection.Database));
+        }
+    }
+
+    public static bool TurnsEnlistingOff(string connectionString) => NoEnlistment().IsMatch(connectionString);
+
     /// <summary>Warns if a command writes on a connection that has not enlisted.</summary>
-    public void WarnIfOutside(StockCommand command)
+    private void WarnIfOutside(StockCommand command)
     {
         if (command.Writes && !OpenTransaction.HasSession(command.Connection))
         {
@@ -78,9 +110,9 @@ internal sealed partial class StockScopes(CcrTransactions owner)
     /// True if the connection string turns enlistment off. EF Core's providers for MySQL enlist the connection
     /// themselves, even with AutoEnlist=false.
     /// </summary>
-    private static bool OptsOut(StockCommand command) => NoEnlistment().IsMatch(command.Connection.ConnectionString)
+    private static bool OptsOut(StockCommand command) => TurnsEnlistingOff(command.Connection.ConnectionString)
         && !(MySqlNames.ConnectionType.IsNameOf(command.Connection.GetType())
-            && EnlistedDrivers.Count(command.Scope!) is { All: > 0 });
+            && command.Scope is { } scope && EnlistedDrivers.Count(scope) is { All: > 0 });
 
     [GeneratedRegex(@"(^|;)\s*(Auto ?)?Enlist\s*=\s*(false|no)\b", RegexOptions.IgnoreCase)]
     private static partial Regex NoEnlistment();

@@ -73,6 +73,12 @@ internal static class EnlistedDrivers
         ScopeStatus.Of(transaction.TransactionInformation) == TransactionStatus.Active
         && Known?.Enlistments(transaction).Count is null or 1;
 
+    /// <summary>True if the session with this number has enlisted, or may have: a lost one has no number.</summary>
+    public static bool HasSession(Transaction transaction, int backend) => Known?.Enlisted(transaction).Any(driver =>
+        (MySqlNames.EnlistedConnection.ValueOf(driver) is DbConnection connection ? DriverTraits.BackendOf(connection)
+            : DriverOf(driver) == "Npgsql" ? NpgsqlNames.Backend.ValueOf(SessionOf(driver)) as int? ?? 0
+            : -1) is var number && (number == backend || number == 0)) == true;
+
     /// <summary>The database and the pool's size of each enlisted Npgsql connection.</summary>
     public static IEnumerable<(string Database, int Size)> PoolSizes(Transaction transaction) =>
         from session in NpgsqlSessions(transaction)

@@ -47,6 +47,9 @@ public sealed record CcrRunOptions
     /// <summary>True if the program has set <see cref="RetriesMax"/>.</summary>
     internal bool HasRetriesMax { get; private init; }
 
+    /// <inheritdoc cref="OutsideEffect.IsAccepted"/>
+    internal bool IsOfConsumer { get; init; }
+
     /// <summary>An attempt that fails this long after the call is the last one. The default is 30 seconds.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The value is negative, and not infinite.</exception>
     public TimeSpan RetryTimeout
@@ -58,6 +61,7 @@ public sealed record CcrRunOptions
     /// <summary>
     /// Decides whether a failed attempt is retried. It gets the error, and whether Ccr would retry it. It is called
     /// only after a confirmed rollback: never after an unknown outcome, a partial commit or the caller's cancellation.
+    /// It cannot repeat work that has had an effect outside the transaction.
     /// <see cref="RetriesMax"/> and <see cref="RetryTimeout"/> still apply.
     /// </summary>
     /// <example><c>ShouldRetry = (error, isTransient) => isTransient &amp;&amp; error is not InUse</c></example>

@@ -5,13 +5,14 @@ using Ccr.Resources.Xa;
 namespace Ccr.SystemTransactions;
 
 /// <summary>
-/// Rejects SaveChanges on a DbContext that has saved in a rolled-back attempt, and was not reset. It uses EF Core's
-/// diagnostic events, so it also covers contexts without UseCcr.
+/// Rejects SaveChanges on a DbContext that has saved in a rolled-back attempt, or still tracks an entity from one. It
+/// uses EF Core's diagnostic events, so it also covers contexts without UseCcr.
 /// </summary>
 internal sealed class SavedContexts : IObserver<DiagnosticListener>, IObserver<KeyValuePair<string, object?>>
 {
     private const string EfCore = "Microsoft.EntityFrameworkCore";
     private const string Saving = $"{EfCore}.Update.SaveChangesStarting";
+    private const string Tracking = $"{EfCore}.ChangeTracking.StartedTracking";
 
     private static readonly Lazy<IDisposable> Subscription =
         new(static () => DiagnosticListener.AllListeners.Subscribe(new SavedContexts()));
@@ -22,17 +23,25 @@ internal sealed class SavedContexts : IObserver<DiagnosticListener>, IObserver<K
     {
         if (value.Name == EfCore)
         {
-            value.Subscribe(this, static name => name == Saving); // ends with the listener
+            // The subscription ends with the listener.
+            value.Subscribe(
+                this, static name => name == Saving || (name == Tracking && RunAttempt.Current is not null));
         }
     }
 
     public void OnNext(KeyValuePair<string, object?> value)
     {
+        if (value.Key == Tracking && EfCoreNames.Entity.ValueOf(EfCoreNames.TrackedEntry.ValueOf(value.Value))
+            is { } entity)
+        {
+            RunAttempt.Current?.Track(entity);
+        }
+
         if (value.Key == Saving && RunAttempt.Current is { } attempt && TransactionContext.IsActive
             && ContextOf(value.Value!) is { } context
             && EfCoreNames.ContextId.ValueOf(context) is { } id)
         {
-            attempt.Saved[id] = attempt.SavedEarlier(id) is { } earlier
+            attempt.Saved[id] = (attempt.SavedEarlier(id) ?? LeftEntity(context, attempt)) is { } earlier
                 ? throw earlier.StaleState($"The {context.GetType().Name}")
                 : null;
         }
@@ -45,6 +54,14 @@ internal sealed class SavedContexts : IObserver<DiagnosticListener>, IObserver<K
     public void OnError(Exception error)
     {
     }
+
+    /// <summary>The failed attempt that has left an entity in the context, or null.</summary>
+    private static RunAttempt? LeftEntity(object context, RunAttempt attempt) =>
+        attempt.Previous is { HasTracked: true } && EfCoreNames.Tracker.ValueOf(context) is { } tracker
+            ? ((IEnumerable<object>)EfCoreNames.Entries.InvokerFor(tracker)!.Invoke(tracker)!)
+                .Select(entry => attempt.LastToTrack(EfCoreNames.Entity.ValueOf(entry)!))
+                .FirstOrDefault(last => last is not null && last != attempt)
+            : null;
 
     private static object? ContextOf(object data)
     {

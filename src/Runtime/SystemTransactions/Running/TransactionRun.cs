@@ -158,6 +158,7 @@ internal sealed class TransactionRun(
             scope = await owner.BeginAwaitedAsync(transaction, options.IsolationLevel, cancellation)
                 .ConfigureAwait(false);
             scope.Action.State.Caller = cancellation;
+            scope.Action.State.Effect.IsAccepted = options.IsOfConsumer;
             _watch = scope.Action.State.Watch;
             _watch?.IsRetried = true;
             await WorkAsync(transaction, scope, fence).ConfigureAwait(false);
@@ -201,12 +202,30 @@ internal sealed class TransactionRun(
                 IsOutOfTime = !HasTimeLeft,
                 IsCancelled = cancellation.IsCancellationRequested,
             });
-            return await FollowAsync(verdict, e, scope?.Action, overloaded).ConfigureAwait(false);
+            bool isRetried = await FollowAsync(verdict, e, scope?.Action, overloaded).ConfigureAwait(false);
+            return !IsStoppedByEffect(isRetried || MayCallerRetry(facts, verdict), e, scope?.Action) && isRetried;
         }
         finally
         {
             attempt.HasEnded = true;
         }
+    }
+
+    /// <summary>True for a transient error that a caller of RunAsync would take for a reason to try again.</summary>
+    private bool MayCallerRetry(FailedAttempt facts, AttemptVerdict verdict) =>
+        facts.IsTransient && !cancellation.IsCancellationRequested
+        && verdict.Reason is not (VerdictReason.EffectOutside or VerdictReason.MayHaveCommitted);
+
+    /// <summary>Replaces the attempt's error if a retry would repeat an effect outside the transaction.</summary>
+    private bool IsStoppedByEffect(bool wouldBeRetried, Exception error, AtomicAction? action)
+    {
+        if (wouldBeRetried && action?.State.Effect.InsteadOfRetry(TransientErrors.MessageOf(error)) is { } why)
+        {
+            _attempt!.Failure = new CcrRefusedException(why, error);
+            return true;
+        }
+
+        return false;
     }
 
     /// <summary>Acts on a verdict, and lets the program overrule it. Returns true if the work runs again.</summary>

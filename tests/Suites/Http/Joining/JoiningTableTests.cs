@@ -50,6 +50,7 @@ public sealed class JoiningTableTests(World world, ITestOutputHelper output) : J
             (null, 1, 1) => "outside",
             (null, 0, 0) => "no-row",
             (not null, 0, 0) => "error",
+            (not null, 1, 1) => "stays",
             _ => $"{(error is null ? "ok" : "error")}:{committed}:{rolledBack}",
         };
     }

@@ -25,6 +25,8 @@ namespace Ccr.Http.Tests;
 public abstract class JoiningTest(World world, ITestOutputHelper output)
     : ReplicaServiceTest(world, output), IAsyncLifetime
 {
+    protected const string RepeatableHost = "search.test";
+
     private static readonly CcrRunOptions Once = new() { RetriesMax = 0 };
 
     private readonly PostgreSqlCluster _server = world.Cluster;
@@ -126,7 +128,8 @@ public abstract class JoiningTest(World world, ITestOutputHelper output)
         });
         builder.Services.AddSingleton(words).AddSingleton<IServiceMethodProvider<GrpcService>>(words);
         builder.Services.AddGrpc().AddCcrInterceptor();
-        builder.Services.AddCcr(ccr => ccr.AddInbox("own").AddOutbox("own", _sender));
+        builder.Services.AddCcr(ccr => ccr.AddInbox("own").AddOutbox("own", _sender)
+            .AllowRepeatedRequests(RepeatableHost));
     }
 
     /// <summary>A late task of a handler outlives its RunAsync, but not its request.</summary>
@@ -137,7 +140,7 @@ public abstract class JoiningTest(World world, ITestOutputHelper output)
         return "done";
     }
 
-    private async Task CallAsync(Func<Task> handler)
+    protected async Task CallAsync(Func<Task> handler)
     {
         _handler = handler;
         await _channel.Intercept(new CcrClientInterceptor("middle")).CallAsync(MethodType.Unary, "work");

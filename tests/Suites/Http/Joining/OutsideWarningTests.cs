@@ -15,7 +15,6 @@ public sealed class OutsideWarningTests(World world, ITestOutputHelper output) :
     {
         (string Way, string Place, string Kind)[] cells =
         [
-            ("a context without UseCcr", "HTTP", "other-connection"),
             ("Suppress, UseCcr", "HTTP", "scope-ignored"),
             ("an incomplete scope, a service", "gRPC", "scope-ignored"),
             ("Suppress, OpenAsync", "entered", "scope-ignored"),

@@ -7,7 +7,7 @@ namespace Ccr.Snippets;
 [Trait("Category", "Integration")]
 public sealed class AnalyzerTests
 {
-    private const string Insert = """.ExecuteAsync("INSERT")""", Begin = "await using var a = await ccr.BeginAsync();";
+    private const string Insert = """.ExecuteAsync("INSERT")""";
     private const string Flow = "TransactionScopeAsyncFlowOption", Save = "await db.SaveChangesAsync();";
 
     [Theory]
@@ -33,11 +33,6 @@ public sealed class AnalyzerTests
     [InlineData("CCR103", $"await ccr.RunAsync(async _ => new List<int>().ForEach(async i => {{ {Save} }}));")]
     [InlineData("", "await ccr.RunAsync(async _ => { var t = db.SaveChangesAsync(); await Task.WhenAll(t); });")]
     [InlineData("", "await ccr.RunAsync(_ => db.SaveChangesAsync()); _ = db.SaveChangesAsync();")]
-    [InlineData("CCR104", $"{Begin} {Save} await a.CommitAsync();")]
-    [InlineData("CCR104", $"{Begin} await db.Database.ExecuteSqlRawAsync(\"DELETE\");")]
-    [InlineData("", $"{Save} {Begin} await a.CommitAsync(); {Save}")]
-    [InlineData("", $"{Begin} using (CcrAmbient.Enter(a)) {{ {Save} }} await a.CommitAsync();")]
-    [InlineData("", $"await using (var a = await ccr.BeginAsync()) {{ }} {Save}")]
     public async Task A_statement_gets_its_warning(string rule, string statements)
     {
         Compilation code = UserCode.Compile($$"""

@@ -24,7 +24,7 @@ internal static class UserCode
     ];
 
     public static ImmutableArray<DiagnosticAnalyzer> Analyzers { get; } =
-        [new WorkAnalyzer(), new ScopeAnalyzer(), new BeginAnalyzer()];
+        [new WorkAnalyzer(), new ScopeAnalyzer()];
 
     public static Compilation Compile(params string[] files)
     {

@@ -1,0 +1,138 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Runtime.CompilerServices;
+using Ccr.Client;
+using Ccr.Protocol.Messages;
+using Ccr.Resources.Xa;
+
+namespace Ccr.SystemTransactions;
+
+/// <summary>
+/// Sees a write to one of Ccr's databases on a driver's own connection that is not in the transaction, such as one that
+/// was opened earlier. Npgsql and MySqlConnector report each command as a span, whose text is known only at its end.
+/// That is too late to prevent the write, but in time to stop a driver's COMMIT, Ccr's commit, and a retry.
+/// </summary>
+/// <remarks>No span is created for Ccr's own commands, or outside RunAsync and an entered transaction.</remarks>
+internal static class DriverWrites
+{
+    private const string Npgsql = "Npgsql", MySqlConnector = "MySqlConnector", Key = "ccr.transaction";
+
+    private static readonly ConditionalWeakTable<XaDatabase, Place> Places = [];
+
+    /// <summary>Starts to listen, for the rest of the process.</summary>
+    public static void Watch() => ActivitySource.AddActivityListener(new ActivityListener
+    {
+        ShouldListenTo = static source => source is { Name: Npgsql or MySqlConnector, Version.Length: > 0 },
+        Sample = static (ref options) => Watched(options.Source, options.Name) is null
+            ? ActivitySamplingResult.None
+            : ActivitySamplingResult.AllData,
+        ActivityStarted = static span =>
+        {
+            if (Watched(span.Source, span.OperationName) is { } transaction)
+            {
+                span.SetCustomProperty(Key, transaction);
+            }
+        },
+        ActivityStopped = static span =>
+        {
+            if (span.GetCustomProperty(Key) is TransactionContext transaction)
+            {
+                Check(span, transaction);
+            }
+        },
+    });
+
+    private static TransactionContext? Watched(ActivitySource driver, string name) =>
+        DriverSpans.IsOwnCommand || (RunAttempt.Current is null && !TransactionContext.IsEntered)
+        || (driver.Name == Npgsql ? name.StartsWith("CONNECT ", StringComparison.Ordinal) : name != "Execute")
+            ? null
+            : TransactionContext.Open is { Effect.IsAccepted: false } open ? open : null;
+
+    private static void Check(Activity span, TransactionContext transaction)
+    {
+        // The drivers' versions use the names of several versions of OpenTelemetry's conventions.
+        int backend = NumberOf(span, "db.npgsql.connection_id", "db.connection_id") ?? 0;
+        if ((CurrentScope.Find().Transaction is { } scope && EnlistedDrivers.HasSession(scope, backend))
+            || TextOf(span, "db.query.text", "db.statement", "db.stored_procedure.name") is not { } sql)
+        {
+            return;
+        }
+
+        // Npgsql 10 shows the connection string only of a source that has neither a name nor an application name.
+        string settings = TextOf(span, "db.connection_string", "db.npgsql.data_source") ?? "";
+        bool? writes = StockScopes.TurnsEnlistingOff(settings) ? false : OutsideStatements.Writes(sql);
+        bool hasFailed = span.Status == ActivityStatusCode.Error || TextOf(span, "otel.status_code") == "ERROR";
+        if (writes == false || OpenTransaction.HasSession(backend) || (hasFailed && HasLostSession(transaction))
+            || DatabaseOf(span, transaction) is not var (database, isSameHost))
+        {
+            return;
+        }
+
+        string text =
+            $"The work has written to {database.Name} on a driver's own connection, which is not part of the "
+            + "transaction. A rollback cannot undo that, so check the data. Get the connection from OpenAsync or "
+            + "UseCcr. If the write is meant to commit on its own, put it in a TransactionScope with Suppress.";
+        transaction.Effect.Note(text);
+        if (writes == true && isSameHost && !hasFailed && settings.Contains('=', StringComparison.Ordinal))
+        {
+            Refusal why = new(RefusalCode.EffectOutside, text);
+            transaction.ForbidCommit(why);
+            throw new CcrRefusedException(why);
+        }
+    }
+
+    /// <summary>A lent connection uses a branch's session, which has no number once it is lost.</summary>
+    private static bool HasLostSession(TransactionContext transaction) =>
+        transaction.ListBranches().OfType<XaBranch>().Any(
+            one => one.Where.TwoPhase is not null && DriverTraits.BackendOf(one.Connection.Inner) == 0);
+
+    /// <summary>Another host name may stand for the same server, so it only leaves a doubt.</summary>
+    private static (XaDatabase Database, bool IsSameHost)? DatabaseOf(Activity span, TransactionContext transaction)
+    {
+        string? name = TextOf(span, "db.namespace", "db.name");
+        string? host = TextOf(span, "server.address", "net.peer.name", "net.peer.ip");
+        int port = NumberOf(span, "server.port", "net.peer.port") ?? (span.Source.Name == Npgsql ? 5432 : 3306);
+        (XaDatabase, bool)? found = null;
+        foreach (XaDatabase database in
+            AmbientScopes.Databases.Concat(transaction.ListBranches().OfType<XaBranch>().Select(one => one.Where)))
+        {
+            Place place = Places.GetValue(database, Place.Of);
+            if (place.Database == name && place.Hosts.Any(one => one == $"{host}:{port}"
+                || (one == host && (place.Port == port || host.StartsWith('/')))))
+            {
+                return (database, true);
+            }
+
+            found ??= place.Database == name && place.Port == port ? (database, false) : null;
+        }
+
+        return found;
+    }
+
+    private static string? TextOf(Activity span, params ReadOnlySpan<string> tags)
+    {
+        foreach (string tag in tags)
+        {
+            if (span.GetTagItem(tag) is { } value)
+            {
+                return Convert.ToString(value, CultureInfo.InvariantCulture);
+            }
+        }
+
+        return null;
+    }
+
+    private static int? NumberOf(Activity span, params ReadOnlySpan<string> tags) =>
+        int.TryParse(TextOf(span, tags), CultureInfo.InvariantCulture, out int number) ? number : null;
+
+    private sealed record Place(string[] Hosts, int? Port, string? Database)
+    {
+        public static Place Of(XaDatabase database)
+        {
+            DriverSettings settings = DriverSettings.Of(database.Source);
+            return new(
+                $"{settings.ValueOf("Host")}".Split(',', StringSplitOptions.TrimEntries), settings.Number("Port"),
+                (settings.ValueOf("Database") ?? settings.ValueOf("Username")) as string);
+        }
+    }
+}
