@@ -34,6 +34,7 @@ public sealed class MixedReleaseServiceTests(World world, ITestOutputHelper outp
         gateway.Handle = attempt =>
         {
             attempt.Headers.Remove(RequestContext.Header);
+            attempt.Headers.Remove(ResponseMarks.AttemptHeader);
             return attempt.PassAsync();
         };
         Uri toBank = new(gateway.Addresses[0]);
