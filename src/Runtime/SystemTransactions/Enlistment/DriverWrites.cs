@@ -60,7 +60,8 @@ internal static class DriverWrites
 
         // Npgsql 10 shows the connection string only of a source that has neither a name nor an application name.
         string settings = TextOf(span, "db.connection_string", "db.npgsql.data_source") ?? "";
-        bool? writes = StockScopes.TurnsEnlistingOff(settings) ? false : OutsideStatements.Writes(sql);
+        bool isEnlisting = sql.StartsWith("XA ", StringComparison.Ordinal); // MySqlConnector's own statements
+        bool? writes = isEnlisting || StockScopes.TurnsEnlistingOff(settings) ? false : OutsideStatements.Writes(sql);
         bool hasFailed = span.Status == ActivityStatusCode.Error || TextOf(span, "otel.status_code") == "ERROR";
         if (writes == false || OpenTransaction.HasSession(backend) || (hasFailed && HasLostSession(transaction))
             || DatabaseOf(span, transaction) is not var (database, isSameHost))
