@@ -127,7 +127,8 @@ public sealed class DecidedScopeTests(DecidedShop shop) : IClassFixture<DecidedS
             await Administrator.UndoAsync(shop.Stock, "stock");
             await other.RunAsync("COMMIT"); // and orders decides
         });
-        scope.Dispose();
+        TransactionInDoubtException thrown = Assert.Throws<TransactionInDoubtException>(scope.Dispose);
+        Assert.IsType<Ccr.Client.CcrDamageException>(thrown.InnerException);
         await undone;
         await IsDamageAsync(await told);
     }
