@@ -24,7 +24,8 @@ public sealed class HandlerTransaction
 
     private HandlerTransaction(MessageContext context, CcrRunOptions options, Func<CancellationToken, Task> handle)
     {
-        (_context, _incoming, _options, _handle) = (context, context.Envelope!, options, handle);
+        (_context, _incoming, _handle) = (context, context.Envelope!, handle);
+        _options = options with { IsOfConsumer = IsReceived };
         _scheduled = _incoming.ScheduledTime;
         _tables = new(context, context.Runtime.Options.MetadataRules.OfType<PublishRule>().First().Database);
     }

@@ -18,6 +18,7 @@ public sealed class WolverineTests(WolverineShop shop) : IClassFixture<Wolverine
     [Theory]
     [InlineData(Fate.Commits)]
     [InlineData(Fate.ConflictsOnce)]
+    [InlineData(Fate.PostsAndConflictsOnce)]
     public async Task A_handler_commits_two_databases_with_its_inbox_row_and_its_messages(Fate fate)
     {
         int id = shop.NextId();

@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
 using Dapper;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
@@ -16,6 +18,7 @@ public enum Fate
     Throws,
     CommitFails,
     ConflictsOnce,
+    PostsAndConflictsOnce,
 }
 
 public sealed record Order(int Id, Fate Fate = Fate.Commits);
@@ -45,7 +48,17 @@ public static class ShopHandler
         orders.Add(new Sale(order.Id));
         await shop.SellAsync("stock", order.Id, order.Fate == Fate.CommitFails);
         await bus.PublishAsync(new Noted(order.Id));
-        if (shop.Envelopes.TryAdd(order.Id, envelope.Id) && order.Fate == Fate.ConflictsOnce)
+        if (order.Fate == Fate.PostsAndConflictsOnce)
+        {
+            using Socket closed = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+            closed.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+            using HttpClient client = new(new SocketsHttpHandler { UseProxy = false });
+            await Assert.ThrowsAsync<HttpRequestException>(
+                () => client.PostAsync(new Uri($"http://{closed.LocalEndPoint}/pay"), null));
+        }
+
+        if (shop.Envelopes.TryAdd(order.Id, envelope.Id)
+            && order.Fate is Fate.ConflictsOnce or Fate.PostsAndConflictsOnce)
         {
             await (await shop.Ccr.OpenAsync("stock")).ExecuteAsync("DO $$BEGIN RAISE SQLSTATE '40001'; END$$");
         }
