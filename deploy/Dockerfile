@@ -6,7 +6,7 @@ RUN command -v gcc || { apt-get update && apt-get install -y --no-install-recomm
 WORKDIR /source
 COPY . .
 RUN for project in Sidecar Ccrctl Node; do \
-      dotnet publish src/$project --output /ccr --use-current-runtime --no-self-contained \
+      dotnet publish src/Tools/$project --output /ccr --use-current-runtime --no-self-contained \
         -p:PublishReadyToRun=true || exit; \
     done && install -d -o 1654 -g 1654 /volume/data
 
