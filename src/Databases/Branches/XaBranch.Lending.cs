@@ -41,8 +41,10 @@ internal sealed partial class XaBranch
             if (await IsReadyToEndAsync().ConfigureAwait(false) && CanQuery && TwoPhase!.CheckForEarlyEnd() is null)
             {
                 CompareMark(await Where.Dialect.RemoveGuardsAsync(Inner, cancellation).ConfigureAwait(false));
-                await (Connection.Statements.Settings?.CheckBorrowedAsync(cancellation) ?? default)
-                    .ConfigureAwait(false);
+                if (Connection.Statements.Settings is { } settings)
+                {
+                    await settings.CheckBorrowedAsync(cancellation).ConfigureAwait(false);
+                }
             }
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e) || e is OperationCanceledException)
