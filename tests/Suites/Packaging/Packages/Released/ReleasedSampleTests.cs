@@ -19,7 +19,7 @@ public sealed partial class ReleasedSampleTests : IDisposable
     private static readonly Break[] Breaks =
     [
         new(
-            "| The package `Ccr.SystemTransactions` is gone. | Reference `Ccr.Runtime`. |",
+            "| The package `Ccr.SystemTransactions` is gone. | Reference `Ccr.Runtime`.",
             "samples/NpgsqlOrphan/NpgsqlOrphan.csproj", "\"Ccr.SystemTransactions\"", "\"Ccr.Runtime\""),
     ];
 
