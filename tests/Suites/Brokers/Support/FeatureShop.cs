@@ -193,6 +193,8 @@ public class FeatureShop : Shop
     public Task SellApartAsync(int id) =>
         id < 0 ? Task.CompletedTask : Server.ExecuteAsync($"INSERT INTO sales VALUES ({id})", "stock");
 
+    protected override CcrBuilder Declare(CcrBuilder ccr) => UsesCcr ? ccr : ccr.AllowWolverineOutside();
+
     protected override void Configure(IHostApplicationBuilder builder)
     {
         builder.Services.AddRouting().AddWolverineHttp().AddSingleton<FeatureShop>(this)

@@ -48,7 +48,8 @@ public abstract class Shop : IAsyncLifetime
         Gate = new TcpProxy(Server.Port);
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new());
         builder.WebHost.UseKestrelCore().UseUrls("http://127.0.0.1:0");
-        builder.Services.AddSingleton(this).AddSingleton<ILoggerFactory>(Seen).AddCcr(ccr => ccr.UseLog(_folder)
+        builder.Services.AddSingleton(this).AddSingleton<ILoggerFactory>(Seen);
+        builder.Services.AddCcr(ccr => Declare(ccr).UseLog(_folder)
             .AddPostgreSql("orders", $"{Orders};Port={Gate.Port};SSL Mode=Disable;GSS Encryption Mode=Disable")
             .AddPostgreSql("stock", $"{Orders};Database=stock"));
         Configure(builder);
@@ -118,6 +119,8 @@ public abstract class Shop : IAsyncLifetime
     public Task UntilArrivedAsync(int id, int count) => UntilAsync(() => Task.FromResult(Arrived(id).Length >= count));
 
     protected abstract void Configure(IHostApplicationBuilder builder);
+
+    protected virtual CcrBuilder Declare(CcrBuilder ccr) => ccr;
 
     protected virtual Task StartAsync() => Application.StartAsync();
 }
