@@ -56,7 +56,8 @@ public sealed class WitnessTests
             await machine.AssertExitsAsync(1, restart);
             Assert.Matches(
                 "was changed since the checkpoint|CPU with .*this one lacks", machine.OutputOf(restart));
-            return;
+            throw new MissingPrerequisiteException(
+                "the libraries and the CPU of the checkpoint", machine.OutputOf(restart));
         }
 
         await machine.AssertExitsAsync(
