@@ -48,9 +48,6 @@ public sealed partial class CcrRuntime
             throw new ArgumentException("ReadAsync always reads at RepeatableRead: set no level.", nameof(options));
         }
 
-        // Other work ignores Suppress in a handler outside its RunAsync, and after CcrAmbient.Enter.
-        using IDisposable? outside =
-            TransactionContext.IgnoresScope && TransactionContext.Scope is null ? CcrAmbient.EnterNothing() : null;
         if (TransactionContext.IsActive)
         {
             throw new InvalidOperationException(

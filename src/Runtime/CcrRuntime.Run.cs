@@ -63,7 +63,6 @@ public sealed partial class CcrRuntime
         options ??= CcrRunOptions.Default;
         if (TransactionContext.IsActive)
         {
-            OutsideWarning.IfScopeSurroundsRun();
             JoinedRun joined = new(work, origin, options.IsolationLevel, Setup.Databases.Values, Setup.Time);
             if (await joined.TryRunAsync(cancellation).ConfigureAwait(false))
             {

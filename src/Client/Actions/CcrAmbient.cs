@@ -33,11 +33,9 @@ public static class CcrAmbient
     }
 
     /// <summary>
-    /// Leaves an entered transaction, or the branch of a service's request, until the result is disposed of. In a
-    /// TransactionScope or RunAsync that has begun a transaction, only requests to services leave it. Connections stay
-    /// in that transaction, so use TransactionScopeOption.Suppress for them.
+    /// Leaves the current transaction until the result is disposed of, as a TransactionScope with Suppress does.
     /// </summary>
-    public static IDisposable EnterNothing() => TransactionContext.Enter(null);
+    public static IDisposable EnterNothing() => TransactionContext.EnterNothing();
 
     /// <summary>
     /// Adds a source of the ambient transaction. Sources are queried in the order in which they were added.

@@ -5,12 +5,13 @@ namespace Ccr.Client;
 
 /// <content>
 /// The only reader of ambient state (eng/OneTransaction.targets). A transaction entered through CcrAmbient takes
-/// precedence over the TransactionScope. In a handler's RunAsync, an inner scope with Suppress or RequiresNew hides the
-/// branch. A task that outlives its request stays in the branch until that has voted or ended.
+/// precedence over the TransactionScope. An inner scope with Suppress hides it, and in a handler's RunAsync so does one
+/// with RequiresNew. A task that outlives its request stays in the branch until that has voted or ended.
 /// </content>
 internal abstract partial class TransactionContext
 {
     private static readonly AsyncLocal<Entry?> Entries = new();
+    private static readonly AsyncLocal<Subordinate?> Endpoints = new();
     private static Func<AtomicAction?>[] s_sources = [];
 
     /// <summary>The map from scopes to actions. Null until Ccr takes part in scopes.</summary>
@@ -30,8 +31,7 @@ internal abstract partial class TransactionContext
     /// </summary>
     public static TransactionContext? Open => CurrentEntry is not { } entry
         ? ScopeOrNull is { } scope ? Scopes?.FindOpen(scope)?.Context : null
-        : entry.Context is Root { Action.State.IsOpen: false } || (IgnoresScope && ScopeOrNull is null) ? null
-        : entry.Context;
+        : entry.Context is Root { Action.State.IsOpen: false } ? null : entry.Context;
 
     /// <summary><see cref="Scope"/>, but null between Complete and Dispose.</summary>
     public static Transaction? ScopeOrNull
@@ -55,7 +55,7 @@ internal abstract partial class TransactionContext
     /// <summary>The branch of a service's request. Reading it does not count as a use.</summary>
     public static Subordinate? Request => CurrentEntry?.Context as Subordinate;
 
-    /// <summary>True in an entered action, in a service's request, and after EnterNothing.</summary>
+    /// <summary>True in an entered action, and in a service's request.</summary>
     public static bool IsEntered => CurrentEntry is not null;
 
     /// <summary>True in any transaction. Reading this property does not make Ccr join a scope.</summary>
@@ -80,28 +80,41 @@ internal abstract partial class TransactionContext
     public static AttemptFence? OutlivedBranch =>
         Entries.Value?.Context is Subordinate { IsOver: true } request ? request.Branch.Fence : null;
 
-    /// <summary>True after EnterNothing, in the TransactionScope or RunAsync that surrounds that call.</summary>
-    public static bool IsInScopeDespiteNothing =>
-        Entries.Value is { Context: null, Outer.Transaction: { } outer }
-        && outer.Equals(CurrentScope.Find().Transaction);
+    /// <summary>True in the endpoint of a joined request, and in the tasks that it starts.</summary>
+    public static bool IsInEndpoint => Endpoints.Value is { } request && request == Request;
 
-    /// <summary>True in a scope that was created after an action or a branch was entered, outside RunAsync.</summary>
-    public static bool IgnoresScope => CurrentEntry is { Run: null, Context: not null } entry
-        && CurrentScope.Find().Scope is { } scope && scope != entry.Outer.Scope;
+    /// <summary>True in the middleware around the endpoint of a joined request, outside RunAsync.</summary>
+    public static bool IsInMiddleware =>
+        CurrentEntry is { Run: null, Context: Subordinate { HasEndpoint: true } request } && Endpoints.Value != request;
+
+    /// <summary>
+    /// True in a scope that has created a transaction after an action or a branch was entered, outside RunAsync. .NET
+    /// does not tell whether that scope was meant to join (Required), or to be separate (RequiresNew).
+    /// </summary>
+    public static bool IsInUnclearScope => CurrentEntry is { Run: null } entry
+        && CurrentScope.Find().Scope is { } scope && scope != entry.OuterScope;
 
     private static Entry? CurrentEntry =>
-        Entries.Value is { Context: not Subordinate { IsOver: true }, Run: null or { IsCurrent: true } } entry
-            ? entry
-            : null;
+        Entries.Value is { Context: not Subordinate { IsOver: true }, IsCurrent: true } entry ? entry : null;
 
     /// <summary><see cref="Current"/> for work in a database, which selects one of several runtimes.</summary>
     public static TransactionContext? CurrentFor(object database) =>
         (!IsEntered && Scope is { } scope ? Scopes?.Join(scope, database)?.Context : null) ?? Current;
 
-    /// <summary>Makes a transaction current until the result is disposed of. Null hides the current one.</summary>
-    public static IDisposable Enter(TransactionContext? context) => Entries.Value = new Entry(
-        context,
-        IsInHandlerRun ? new(TransactionScopeOption.Suppress, TransactionScopeAsyncFlowOption.Enabled) : null);
+    /// <summary>Makes a transaction current until the result is disposed of.</summary>
+    public static IDisposable Enter(TransactionContext context) =>
+        Entries.Value = new Entry(context, IsInHandlerRun ? Suppress() : null);
+
+    /// <summary>Hides every transaction until the result is disposed of.</summary>
+    public static IDisposable EnterNothing()
+    {
+        Nothing nothing = new(Entries.Value, Suppress());
+        Entries.Value = null;
+        return nothing;
+    }
+
+    /// <summary>Marks the rest of the calling asynchronous method as the endpoint of a request.</summary>
+    public static void EnterEndpoint(Subordinate request) => Endpoints.Value = request;
 
     /// <summary>Binds a scope to the branch, for the rest of the calling asynchronous method.</summary>
     public static void EnterRun(Subordinate request, HandlerScope run)
@@ -110,16 +123,14 @@ internal abstract partial class TransactionContext
         request.Branch.Fence.AddScope();
     }
 
-    /// <summary>Ends the effect of EnterNothing, for the rest of the calling asynchronous method.</summary>
-    public static void Clear() => Entries.Value = IsEntered ? null : Entries.Value;
+    /// <summary>Leaves an entered transaction, for the rest of the calling asynchronous method.</summary>
+    public static void Clear() => Entries.Value = IsEntered || Entries.Value?.Context is Root ? null : Entries.Value;
 
     /// <summary>The identities of the transactions that the running code has suspended with an inner scope.</summary>
     public static IEnumerable<object> FindSuspended()
     {
         IEnumerable<object> actions = Scopes?.FindSuspended() ?? [];
-        return Entries.Value is { Run.IsSuspended: true, Context: { } request }
-            ? actions.Append(request.Identity)
-            : actions;
+        return Entries.Value is { IsSuspended: true } entry ? actions.Append(entry.Context.Identity) : actions;
     }
 
     /// <inheritdoc cref="CcrAmbient.AddSource"/>
@@ -146,19 +157,34 @@ internal abstract partial class TransactionContext
         return null;
     }
 
-    /// <param name="context">The entered transaction. Null after EnterNothing.</param>
+    private static TransactionScope Suppress() =>
+        new(TransactionScopeOption.Suppress, TransactionScopeAsyncFlowOption.Enabled);
+
+    /// <param name="context">The entered transaction.</param>
     /// <param name="suppression">Hides the scope of a handler's RunAsync from drivers too.</param>
-    private sealed class Entry(TransactionContext? context, TransactionScope? suppression) : IDisposable
+    private sealed class Entry(TransactionContext context, TransactionScope? suppression) : IDisposable
     {
         private readonly Entry? _outer = Entries.Value;
+        private readonly object? _scopeKey = CurrentScope.Key;
 
-        public TransactionContext? Context => context;
+        public TransactionContext Context => context;
 
         public HandlerScope? Run { get; init; }
 
-        public (TransactionScope? Scope, Transaction? Transaction) Outer { get; } = CurrentScope.Find();
+        public TransactionScope? OuterScope { get; } = CurrentScope.Find().Scope;
 
-        public TransactionContext? Use()
+        /// <summary>False in an inner scope that hides this entry, and in a task that has outlived one.</summary>
+        public bool IsCurrent => Run?.IsCurrent ?? CurrentScope.Find() switch
+        {
+            (null, _) => CurrentScope.Key is not { } key || key == _scopeKey,
+            var (scope, transaction) => !CurrentScope.HasSuppress(scope, transaction, inside: OuterScope),
+        };
+
+        /// <summary>True if an inner scope hides a branch whose request waits for that scope.</summary>
+        public bool IsSuspended => Run?.IsSuspended
+            ?? (context is Subordinate { HasEnded: false } && CurrentScope.Find().Scope is not null && !IsCurrent);
+
+        public TransactionContext Use()
         {
             (context as Subordinate)?.IsUsed = true;
             return context;
@@ -169,6 +195,15 @@ internal abstract partial class TransactionContext
             Entries.Value = _outer;
             (context as Subordinate)?.End();
             suppression?.Dispose();
+        }
+    }
+
+    private sealed class Nothing(Entry? outer, TransactionScope suppression) : IDisposable
+    {
+        public void Dispose()
+        {
+            suppression.Dispose();
+            Entries.Value = outer;
         }
     }
 }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -90,6 +91,16 @@ internal abstract partial class TransactionContext
         /// <summary>False if the request has never accessed its transaction, and so has done no work in it.</summary>
         public bool IsUsed { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
+        /// <summary>True if the request was routed to an endpoint. All other code is then middleware.</summary>
+        public bool HasEndpoint { get; set; }
+
+        /// <summary>True once the request has work in the transaction that is not in one of its databases.</summary>
+        public bool HasOtherWork { get; set; }
+
+        /// <summary>The classes of the DbContexts in which the endpoint has begun to track an entity.</summary>
+        public ConcurrentDictionary<string, bool> Contexts =>
+            LazyInitializer.EnsureInitialized(ref field, static () => new(concurrencyLevel: 1, capacity: 1));
+
         public override object Identity => branch;
 
         public override AtomicActionId Id => branch.Action;
@@ -114,6 +125,20 @@ internal abstract partial class TransactionContext
             return new Run(this, work);
         }
 
+        /// <summary>False if this request has left nothing that a commit would make lasting.</summary>
+        public async ValueTask<bool> HasWrittenAsync()
+        {
+            foreach (IApplicationBranch one in HasOtherWork ? [] : ListBranches())
+            {
+                if (one is not ISessionBranch session || await session.HasWrittenAsync(this).ConfigureAwait(false))
+                {
+                    return true;
+                }
+            }
+
+            return HasOtherWork;
+        }
+
         /// <summary>Called at the end of the request.</summary>
         public void End()
         {
@@ -133,7 +158,11 @@ internal abstract partial class TransactionContext
             branch.Refuse(why);
         }
 
-        public override void AfterCommit(CcrClient client, Func<Task> callback) => branch.AfterCommit(client, callback);
+        public override void AfterCommit(CcrClient client, Func<Task> callback)
+        {
+            branch.AfterCommit(client, callback);
+            HasOtherWork = true;
+        }
 
         private sealed class Run(Subordinate request, Delegate work) : IDisposable
         {

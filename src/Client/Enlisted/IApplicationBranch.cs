@@ -109,6 +109,9 @@ internal interface ISessionBranch
     /// <summary>True if the database says that the branch has written nothing, here or at a foreign server.</summary>
     ValueTask<bool> HasOnlyReadAsync(CancellationToken cancellation);
 
+    /// <summary>False if this request of a service has surely changed nothing in the branch.</summary>
+    ValueTask<bool> HasWrittenAsync(TransactionContext.Subordinate request) => new(true);
+
     /// <summary>True if the server still works on a PREPARE without a response. False if it cannot be asked.</summary>
     Task<bool> IsStillPreparingAsync(CancellationToken cancellation);
 

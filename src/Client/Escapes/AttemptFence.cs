@@ -40,7 +40,7 @@ internal sealed class AttemptFence(
         Committed,
         Failed,
 
-        /// <summary>A service's branch has voted that it changed nothing, and so is not told the outcome.</summary>
+        /// <summary>A service's branch has voted that it changed nothing, and could not learn the outcome.</summary>
         Untold,
     }
 
@@ -88,6 +88,21 @@ internal sealed class AttemptFence(
     /// <summary>Releases the tasks of a branch that will not learn the outcome. Their writes get a warning.</summary>
     public void EndUntold() => End(Stage.Untold);
 
+    /// <summary>Waits for the end of a service's branch. Returns null if it cannot learn the outcome.</summary>
+    public async Task<bool?> OutcomeAsync()
+    {
+        Task ended;
+        lock (_lock)
+        {
+            ended = _stage == Stage.Committing
+                ? (_outcome ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task
+                : Task.CompletedTask;
+        }
+
+        await ended.ConfigureAwait(false);
+        return _stage == Stage.Untold ? null : HasCommitted;
+    }
+
     /// <summary>
     /// Returns true if a task outside every scope must not write. A commit in progress is awaited first.
     /// </summary>
@@ -134,7 +149,7 @@ internal sealed class AttemptFence(
     private void WarnOfUntold() => log.WarnOutside(
         OutsideWarning.LateTask,
         "A task that a handler has started works on its own, after the caller has asked for the commit. The handler "
-        + "changed no data, so this service is not told the outcome. If the caller retries, the task's work is "
+        + "changed no data, and the caller has not reported the outcome. If it retries, the task's work is "
         + "repeated. Await the task, or start it in AfterCommit. This is logged once.");
 
     private void End(Stage stage)

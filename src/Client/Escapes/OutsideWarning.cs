@@ -18,14 +18,11 @@ internal static class OutsideWarning
     /// <summary>A task has outlived its failed attempt.</summary>
     public const string LateTask = "late-task";
 
-    /// <summary>A scope has no effect, because a branch or an action is entered.</summary>
+    /// <summary>A scope has no effect, because an action is entered.</summary>
     public const string ScopeIgnored = "scope-ignored";
 
     /// <summary>A scope in an entered action is a transaction of its own.</summary>
     public const string SeparateScope = "separate-scope";
-
-    /// <summary>A connection joins a scope or RunAsync, although the code has called EnterNothing.</summary>
-    public const string NotSuppressed = "not-suppressed";
 
     /// <summary>A DbContext has unsaved changes at the commit.</summary>
     public const string Unsaved = "unsaved-changes";
@@ -37,41 +34,13 @@ internal static class OutsideWarning
     /// <param name="target">The database or service.</param>
     public static void IfScopeIsIgnored(string target)
     {
-        if (TransactionContext.IgnoresScope && TransactionContext.Entered is { } entered)
+        if (TransactionContext.IsInUnclearScope && TransactionContext.Entered is TransactionContext.Root entered)
         {
-            entered.Lines.WarnOutside(ScopeIgnored, entered is TransactionContext.Subordinate
-                ? $"A TransactionScope in a handler is ignored: work at {target} joins the caller's transaction, also "
-                    + "with Suppress or RequiresNew. Put the handler's work in RunAsync, where scopes have their usual "
-                    + "meaning. This is logged once."
-                : $"A TransactionScope is ignored: work at {target} joins the action of CcrAmbient.Enter, also with "
-                    + "Suppress or RequiresNew. Use RunAsync instead of BeginAsync, or put CcrAmbient.EnterNothing() "
-                    + "around the scope. This is logged once.");
-        }
-    }
-
-    /// <summary>Call it before RunAsync joins a transaction.</summary>
-    public static void IfScopeSurroundsRun()
-    {
-        if (TransactionContext.IgnoresScope && TransactionContext.Request is { } request)
-        {
-            request.Lines.WarnOutside(
+            entered.Lines.WarnOutside(
                 ScopeIgnored,
-                "A handler calls RunAsync in a TransactionScope. Ccr ignores Suppress there, and a driver that enlists "
-                + "in that scope commits without the caller. Put all of the handler's work in RunAsync, and the scope "
-                + "inside it. This is logged once.");
-        }
-    }
-
-    /// <summary>Call it before a connection works in the current scope.</summary>
-    public static void IfNothingIsIgnored(LineLog log, string database)
-    {
-        if (TransactionContext.IsInScopeDespiteNothing)
-        {
-            log.WarnOutside(
-                NotSuppressed,
-                $"Work in {database} is part of the transaction, although it follows CcrAmbient.EnterNothing(). That "
-                + "call does not take connections out of a TransactionScope or RunAsync. For work that commits on its "
-                + "own, use TransactionScopeOption.Suppress or RequiresNew. This is logged once.");
+                $"A TransactionScope is ignored: work at {target} joins the action of CcrAmbient.Enter, also with "
+                + "RequiresNew. Use RunAsync instead of BeginAsync, or put CcrAmbient.EnterNothing() around the "
+                + "scope. This is logged once.");
         }
     }
 

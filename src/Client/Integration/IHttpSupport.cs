@@ -32,12 +32,13 @@ internal interface IHttpSupport
     /// <param name="name">The name of the service.</param>
     /// <param name="node">The directory of the service's node.</param>
     /// <param name="network">The embedded manager's network. Null if the node is a separate process.</param>
+    /// <param name="client">The application's client.</param>
     /// <param name="bind">Binds <see cref="Section"/> to the service's options.</param>
     /// <param name="loggers">For the service's log.</param>
     /// <param name="cancellation">Cancels the start.</param>
     Task<(IAsyncDisposable Service, Task Registered)> ServeAsync(
-        string name, string node, IServiceNetwork? network, Action<object> bind, ILoggerFactory loggers,
-        CancellationToken cancellation);
+        string name, string node, IServiceNetwork? network, CcrClient client, Action<object> bind,
+        ILoggerFactory loggers, CancellationToken cancellation);
 
     /// <summary>Sends a discovery request to a service's address, to find one of its replicas.</summary>
     /// <param name="container">The host's services, for its HTTP clients; null without a host.</param>

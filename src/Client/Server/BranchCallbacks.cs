@@ -2,7 +2,10 @@ using Ccr.Protocol.Messages;
 
 namespace Ccr.Client;
 
-/// <summary>Runs the callbacks of AfterCommit in a service's branch, once all branches have committed.</summary>
+/// <summary>
+/// Runs the callbacks of AfterCommit in a service's branch, once all branches have committed. It also gives the outcome
+/// to the tasks that the branch's handlers have left.
+/// </summary>
 internal static class BranchCallbacks
 {
     /// <summary>
@@ -16,12 +19,30 @@ internal static class BranchCallbacks
         }
         else if (branch.Work.Prepared is [])
         {
-            branch.Fence.EndUntold();
+            _ = EndFenceAsync(branch);
         }
 
         if (branch.Callbacks is { } callbacks)
         {
             _ = RunAsync(callbacks, branch.Work.Prepared, hasCommitted);
+        }
+    }
+
+    /// <summary>
+    /// A branch without changes is not told the outcome. It must ask with its vote, because the root soon forgets.
+    /// </summary>
+    private static async Task EndFenceAsync(BranchContext branch)
+    {
+        CompletionKind? completion = branch.ServerOptions.Client is { } client
+            ? await new CommitCallbacks(client, branch.Action).CompletionAsync(default).ConfigureAwait(false)
+            : null;
+        if (completion is CompletionKind.Committed or CompletionKind.RolledBack)
+        {
+            branch.Fence.End(hasCommitted: completion == CompletionKind.Committed);
+        }
+        else
+        {
+            branch.Fence.EndUntold();
         }
     }
 

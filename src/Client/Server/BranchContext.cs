@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -14,6 +15,7 @@ public sealed class BranchContext
     private RefusalCode? _transientCause;
     private TaskCompletionSource? _rollbackOrdered;
     private CommitCallbacks? _callbacks;
+    private ConcurrentQueue<HeldTransaction>? _held;
     private int _below;
 
     internal BranchContext(IBranchOwner owner, AtomicActionId action, BranchId branch, ManagerIdentity manager)
@@ -207,7 +209,10 @@ public sealed class BranchContext
     /// from its PrepareAsync.
     /// </summary>
     public ValueTask<BranchVote> PrepareAddedAsync(CancellationToken cancellation) =>
-        _owner.PrepareAddedAsync(this, cancellation);
+        _held is null ? _owner.PrepareAddedAsync(this, cancellation) : PrepareWithHeldAsync(cancellation);
+
+    /// <summary>The .NET transactions of handlers, which end with this branch.</summary>
+    internal ConcurrentQueue<HeldTransaction> Held => LazyInitializer.EnsureInitialized(ref _held, static () => new());
 
     /// <summary>The enlisted branches below this one.</summary>
     internal EnlistedWork Work { get; }
@@ -259,6 +264,21 @@ public sealed class BranchContext
     }
 
     internal int NextBelow() => Interlocked.Increment(ref _below);
+
+    /// <summary>The libraries come first, because they may still write when they prepare.</summary>
+    private async ValueTask<BranchVote> PrepareWithHeldAsync(CancellationToken cancellation)
+    {
+        while (Held.TryDequeue(out HeldTransaction? held))
+        {
+            if (await held.PrepareAsync().ConfigureAwait(false) is { } why)
+            {
+                Stop();
+                return BranchVote.Refuse(why);
+            }
+        }
+
+        return await _owner.PrepareAddedAsync(this, cancellation).ConfigureAwait(false);
+    }
 
     private async Task<IApplicationBranch> BeginAsync(
         Func<CancellationToken, Task<IApplicationBranch>> begin, CancellationToken cancellation)

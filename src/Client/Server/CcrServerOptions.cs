@@ -86,6 +86,9 @@ public sealed record CcrServerOptions
     /// <summary>The clock for timeouts and delays.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
+    /// <summary>The application's client, if it has one. Only a client may ask how a transaction has ended.</summary>
+    internal CcrClient? Client { get; init; }
+
     /// <summary>The log for warnings about the code of handlers.</summary>
     internal LineLog Warnings { get => field ??= new(Log, LoggerFactory, "Ccr.Server"); init; }
 }

@@ -25,6 +25,29 @@ internal static class CurrentScope
         return (found[2] as TransactionScope, found[1] as Transaction);
     }
 
+    /// <summary>True if a scope, or one around it, was created with Suppress.</summary>
+    /// <param name="innermost">The scope from <see cref="Find"/>.</param>
+    /// <param name="transaction">Its transaction.</param>
+    /// <param name="inside">The search ends before this scope.</param>
+    public static bool HasSuppress(TransactionScope innermost, Transaction? transaction, TransactionScope? inside)
+    {
+        Transaction? inner = null;
+        for (object? scope = innermost; scope is not null && scope != inside;
+            scope = DotNetNames.OuterScope.ValueOf(scope))
+        {
+            // The empty scope of BeginOutliving lies between two scopes of one transaction.
+            Transaction? outer = DotNetNames.OuterTransaction.ValueOf(scope) as Transaction;
+            if (transaction is null && inner?.Equals(outer) != true)
+            {
+                return true;
+            }
+
+            (inner, transaction) = (transaction, outer);
+        }
+
+        return false;
+    }
+
     /// <summary>Creates a scope that may end after the scope around it. Call it only in an async method.</summary>
     public static TransactionScope BeginOutliving(Transaction transaction)
     {

@@ -315,7 +315,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
     private async Task ServeAsync(string name, CancellationToken cancellation)
     {
         (IAsyncDisposable service, Task registered) = await OptionalHttp.Support!.ServeAsync(
-            name, Layout.Root, setup.Network,
+            name, Layout.Root, setup.Network, Client,
             options => setup.Configuration.GetSection(IHttpSupport.Section).Bind(options), setup.Loggers, cancellation)
             .ConfigureAwait(false);
         _service = service;

@@ -137,7 +137,6 @@ public sealed class CcrTransactions : IAsyncDisposable
             TransactionContext.Request is not null ? ErrorMessages.NoScopeInHandler
             : EscapedWrites.Fence is { HasFailed: true } ? ErrorMessages.AttemptOver
             : ErrorMessages.NoScope);
-        OutsideWarning.IfNothingIsIgnored(Lines, known.Name);
         return OpenAsync(transaction, known, mode == BranchMode.ReadWrite
             ? XaOpenOptions.Default
             : new XaOpenOptions { Mode = mode }, cancellation);

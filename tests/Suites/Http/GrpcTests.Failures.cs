@@ -47,12 +47,14 @@ public sealed partial class GrpcTests
     [Fact]
     public async Task An_answer_that_says_no_is_given_again_too()
     {
-        AfterAdding(_ => throw new RpcException(new(StatusCode.NotFound, ""), new Metadata { { "shelf", "7" } }));
+        int runs = 0;
+        _stock.Work = (_, _) =>
+            throw new RpcException(new(StatusCode.NotFound, $"{++runs}"), new Metadata { { "shelf", "7" } });
         using ForgetfulGateway gateway = new(answersLost: 1);
         RpcException told = await Assert.ThrowsAsync<RpcException>(
             () => CallAsync(MethodType.Unary, by: _stock.Client(gateway.Retrying)));
-        Assert.Equal((StatusCode.NotFound, "7"), (told.StatusCode, told.Trailers.GetValue("shelf")));
-        await CommitsAsync(stock: 1);
+        Assert.Equal((StatusCode.NotFound, "7", 1), (told.StatusCode, told.Trailers.GetValue("shelf"), runs));
+        await CommitsAsync(stock: 0);
     }
 
     [Theory]

@@ -85,7 +85,7 @@ public sealed partial class GrpcTests(World world) : IAsyncLifetime
     [MemberData(nameof(Kinds))]
     public async Task After_an_answer_that_says_no_the_caller_decides(MethodType kind)
     {
-        AfterAdding(_ => throw new RpcException(new Status(StatusCode.NotFound, "no such goods")));
+        AfterAdding(call => call.Status = new Status(StatusCode.NotFound, "no such goods"));
         RpcException told = await Assert.ThrowsAsync<RpcException>(() => CallAsync(kind));
         Assert.Equal((StatusCode.NotFound, "no such goods"), (told.StatusCode, told.Status.Detail));
         await CommitsAsync(stock: 1);

@@ -39,6 +39,12 @@ internal static class DotNetNames
         EnlistmentCount = Drivers.Field(Set, "_volatileEnlistmentCount", "Int32"),
         Notification = Drivers.Field(Enlistment, "_twoPhaseNotifications");
 
+    public static readonly LibraryUse Completions = Rows.Convenience(
+        "Sees that a library in a handler's RunAsync waits for `TransactionCompleted`.",
+        "That library hears of a commit when the work returns.");
+
+    public static readonly NamedMember CompletedHandlers = Completions.Field(State, "_transactionCompletedDelegate");
+
     public static readonly LibraryUse Commits = Rows.Convenience(
         "[Calls the drivers in parallel](../adr/0015-drivers-side-by-side.md), and explains their "
         + "errors.",
@@ -60,7 +66,8 @@ internal static class DotNetNames
 
     public static readonly LibraryUse Suspended = Rows.Convenience(
         "Finds the transactions that inner scopes have suspended.",
-        "Only a timeout ends an inner scope's wait for the connection of an outer one.");
+        "Only a timeout ends an inner scope's wait for the connection of an outer one. A handler's scope inside "
+        + "`Suppress` is rejected.");
 
     public static readonly NamedMember
         OuterScope = Suspended.Field(Scope, "_savedCurrentScope", "TransactionScope"),

@@ -32,6 +32,7 @@ internal static class EfCoreNames
         TrackedEntry = Saves.Property($"{Events}.EntityEntryEventData, {Core}", "EntityEntry"),
         Tracker = Saves.Property($"{Core}.DbContext, {Core}", "ChangeTracker"),
         Entries = Saves.Method($"{Core}.ChangeTracking.ChangeTracker, {Core}", "Entries", ""),
+        EntryContext = Saves.Property($"{Core}.ChangeTracking.EntityEntry, {Core}", "Context"),
         Entity = Saves.Property($"{Core}.ChangeTracking.EntityEntry, {Core}", "Entity", "Object");
 
     public static readonly LibraryUse Commands = Rows.Convenience(

@@ -113,11 +113,8 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
     {
         string line = $"A DbContext has written through the Source of {database.Name} during a transaction. That "
             + "write is not managed by Ccr. To make it part of the transaction, register the context with UseCcr of "
-            + "the package Ccr.EntityFrameworkCore. If it is meant so, use "
-            + (TransactionContext.Entered is null || TransactionContext.IsInHandlerRun
-                ? "TransactionScopeOption.Suppress"
-                : "CcrAmbient.EnterNothing()")
-            + ". This is logged once.";
+            + "the package Ccr.EntityFrameworkCore. If it is meant so, use TransactionScopeOption.Suppress. "
+            + "This is logged once.";
         if (s_warn is { } warn)
         {
             warn(database, line);

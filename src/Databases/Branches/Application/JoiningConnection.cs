@@ -372,17 +372,10 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
 
         if (TransactionContext.Scope is not null && XaActions.TransactionFor(_database) is not TransactionContext.Root)
         {
+            ScopeInHandler.Check(_database.Name);
             throw new InvalidOperationException(
                 $"The connection to {_database.Name} cannot join this TransactionScope. "
-                + (TransactionContext.Request is not null
-                    ? "The request already runs in its caller's transaction: remove the scope, or put RunAsync around "
-                        + "the scope."
-                    : TransactionContext.IsInScopeDespiteNothing
-                    ? "CcrAmbient.EnterNothing() does not take connections out of a scope or RunAsync: use "
-                        + "TransactionScopeOption.Suppress instead."
-                    : TransactionContext.IsEntered
-                    ? "The scope follows CcrAmbient.EnterNothing(): use RunAsync instead of the scope."
-                    : "Ccr is not running: call AddCcr, and start the host before the scope."));
+                + "Ccr is not running: call AddCcr, and start the host before the scope.");
         }
 
         return TransactionContext.IsActive;

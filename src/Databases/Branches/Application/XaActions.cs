@@ -114,6 +114,7 @@ public static class XaActions
         this XaDatabase database, XaOpenOptions? options = null, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(database);
+        ScopeInHandler.Check(database.Name);
         OutsideWarning.IfScopeIsIgnored(database.Name);
         return TransactionFor(database) switch
         {

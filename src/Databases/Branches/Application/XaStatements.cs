@@ -81,6 +81,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
             Interlocked.Exchange(ref _atWork, lent); // the end of the branch waits for the queries below
             branch!.ThrowUnlessActive();
             branch.Lend();
+            branch.NoteStatement(null, callsRoutine: false);
             Settings?.Lend(lent);
             Savepoints.Lends(lent);
         }
@@ -327,6 +328,11 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
         {
             await OutsideStatements.CheckInScopeAsync(database, stale, effects is { Calls.Count: > 0 })
                 .ConfigureAwait(false);
+        }
+
+        if (statement is IDriverStatement own)
+        {
+            branch?.NoteStatement(own, effects is { Calls.Count: > 0 });
         }
 
         if (branch is { Local: not null })

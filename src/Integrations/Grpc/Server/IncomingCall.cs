@@ -46,6 +46,7 @@ internal sealed class IncomingCall<TResponse>(
 
     private async Task HandleAsync(BranchContext branch, CancellationToken either)
     {
+        TransactionContext.Subordinate request = TransactionContext.Request!;
         branch.Work.NoteHandler(call.Method);
         branch.Effect.IsAccepted |= call.RequestHeaders.Get(OutsideEffect.AcceptedHeader) is not null;
         try
@@ -54,7 +55,9 @@ internal sealed class IncomingCall<TResponse>(
         }
         catch (RpcException answer) when (CallEnd.IsAnswer(answer.StatusCode))
         {
-            recorder.Thrown = answer; // gRPC's way to say "not found": no failure
+            // gRPC's way to say "not found". It is a failure only after a write.
+            recorder.Thrown = answer;
+            await service.AfterHandledAsync(request, answer, hasFailed: false).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (branch.Stopped.IsCancellationRequested)
         {

@@ -38,7 +38,7 @@ public sealed class CcrActionHandler(string server) : DelegatingHandler
     {
         ArgumentNullException.ThrowIfNull(request);
         if (request.Headers.Contains(ServiceRequest.GrpcHeader) || (IsSecond && RequestAttempts.IsOfCurrent(request))
-            || ServiceRequest.Begin(server) is not { } underWay)
+            || ServiceRequest.Begin(server, OutsideRequests.IsRead(request)) is not { } underWay)
         {
             await CheckOutsideAsync(request).ConfigureAwait(false);
             return await base.SendAsync(request, cancellationToken).ConfigureAwait(false);

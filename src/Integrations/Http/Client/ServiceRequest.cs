@@ -41,9 +41,15 @@ internal abstract class ServiceRequest(string server)
 
     /// <summary>Null outside an action.</summary>
     /// <exception cref="CcrRefusedException">The action is rolled back already, or can only be.</exception>
-    public static ServiceRequest? Begin(string server)
+    public static ServiceRequest? Begin(string server, bool isRead = false)
     {
         OutsideWarning.IfScopeIsIgnored(server);
+        if (!isRead && TransactionContext.Request is { } handler)
+        {
+            ScopeInHandler.Check(server);
+            handler.HasOtherWork = true;
+        }
+
         return TransactionContext.Current switch
         {
             TransactionContext.Root root => new OfAction(server, root.Action),

@@ -1,3 +1,4 @@
+using Ccr.Client;
 using Ccr.Client.Settings;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -36,6 +37,7 @@ internal sealed class HttpSupport : IHttpSupport
         services.AddSingleton<IHttpMessageHandlerBuilderFilter>(provider => new OutgoingRequests(called(provider)));
         services.AddSingleton<IStartupFilter>(provider => new IncomingRequests(() => running(provider) as CcrService));
         CacheBypass.AddTo(services);
+        ActionErrors.AddTo(services);
     }
 
     public Func<string?>? RouteOf(IServiceProvider container)
@@ -55,13 +57,14 @@ internal sealed class HttpSupport : IHttpSupport
     }
 
     public async Task<(IAsyncDisposable Service, Task Registered)> ServeAsync(
-        string name, string node, IServiceNetwork? network, Action<object> bind, ILoggerFactory loggers,
-        CancellationToken cancellation)
+        string name, string node, IServiceNetwork? network, CcrClient client, Action<object> bind,
+        ILoggerFactory loggers, CancellationToken cancellation)
     {
         CcrServiceOptions options = new();
         bind(options);
         (options.Name, options.NodeData) = (name, node);
         CcrService service = new(Options.Create(options), TimeProvider.System, loggers.CreateLogger<CcrService>());
+        service.Client = client;
         service.Router = network is null ? null : new ReplicaRouter(service, network);
         await service.StartAsync(cancellation).ConfigureAwait(false);
         return (service, service.Server!.Registered);

@@ -1,7 +1,5 @@
-using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Diagnostics;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 
@@ -18,7 +16,7 @@ internal sealed class IncomingRequests(Func<CcrService?> running) : IStartupFilt
             app.Use(rest => ResponseMarker.Around(rest, service));
             app.Use(rest =>
             {
-                CcrActionMiddleware joining = new(http => WorkAsync(http, rest, service), service);
+                CcrActionMiddleware joining = new(http => WorkAsync(http, rest), service);
                 return http => http.Request.Headers.ContainsKey(RequestContext.Header)
                     && !HttpSupport.IsGrpc(http.Request.ContentType) ? joining.InvokeAsync(http) : rest(http);
             });
@@ -27,17 +25,10 @@ internal sealed class IncomingRequests(Func<CcrService?> running) : IStartupFilt
         next(app);
     };
 
-    private static async Task WorkAsync(HttpContext http, RequestDelegate rest, CcrService service)
+    private static Task WorkAsync(HttpContext http, RequestDelegate rest)
     {
         // It is used up: no proxy passes it on, and UseCcrActions does not wait for this very request.
         http.Request.Headers.Remove(RequestContext.Header);
-        await rest(http).ConfigureAwait(false);
-        if (http.Features.Get<IExceptionHandlerFeature>() is { Error: var error })
-        {
-            // The program's exception handler lies within, and may have answered half-done work with a 4xx.
-            TransactionContext.Entered!.ForbidCommit(
-                new(RefusalCode.Resource, $"A request to {service.Name} ended with an exception. {error.Message}"),
-                error);
-        }
+        return rest(http);
     }
 }

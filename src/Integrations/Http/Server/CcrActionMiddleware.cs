@@ -1,6 +1,7 @@
 using System.Globalization;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
+using Microsoft.AspNetCore.Diagnostics;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Primitives;
 
@@ -77,7 +78,16 @@ internal sealed class CcrActionMiddleware(RequestDelegate next, CcrService servi
                 context.Request is null ? either : branch.Stopped);
             using CancellationTokenRegistration cut = recorder.StopWhenCut(stop, aborted);
             http.RequestAborted = stop.Token; // what a handler does ends with its branch
+            TransactionContext.Subordinate request = TransactionContext.Request!;
+            JoinedEndpoint endpoint = JoinedEndpoint.AddTo(http, request);
             await next(http).ConfigureAwait(false);
+            if ((endpoint.Error ?? http.Features.Get<IExceptionHandlerFeature>()?.Error) is { } error)
+            {
+                // The application has handled it, and may have answered half-done work with a 4xx.
+                bool hasFailed = !request.HasEndpoint || (http.Response.StatusCode >= 500 && !recorder.IsPostponed);
+                await service.AfterHandledAsync(request, error, hasFailed).ConfigureAwait(false);
+            }
+
             branch.Work.NoteHandler(http.GetEndpoint()?.DisplayName ?? "");
             if (http.Response.StatusCode >= StatusCodes.Status500InternalServerError && !recorder.IsPostponed)
             {

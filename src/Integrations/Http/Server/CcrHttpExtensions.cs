@@ -38,6 +38,7 @@ public static class CcrHttpExtensions
         services.AddSingleton<IHostedService>(provider => provider.GetRequiredService<CcrService>());
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IStartupFilter, ResponseMarker.StartupFilter>());
         CacheBypass.AddTo(services);
+        ActionErrors.AddTo(services);
         return services;
     }
 

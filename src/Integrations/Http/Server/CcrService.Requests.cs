@@ -255,6 +255,19 @@ public sealed partial class CcrService
         }
     }
 
+    /// <summary>Rolls the branch back after a handled exception, if the request has written or has failed.</summary>
+    internal async Task AfterHandledAsync(TransactionContext.Subordinate request, Exception error, bool hasFailed)
+    {
+        if (hasFailed || await request.HasWrittenAsync().ConfigureAwait(false))
+        {
+            request.ForbidCommit(Failed(error), error);
+        }
+        else
+        {
+            request.Branch.NoteError(error);
+        }
+    }
+
     internal Refusal Failed(Exception e) => e is CcrRefusedException refused
         ? refused.Refusal
         : new Refusal(RefusalCode.Resource, $"A request to {Name} failed: {TransientErrors.MessageOf(e)}");

@@ -46,6 +46,9 @@ public sealed partial class CcrService : IHostedService, IBranchResource, IAsync
     /// <summary>Null unless the manager is embedded by AddCcr. Set before the start.</summary>
     internal ReplicaRouter? Router { get; set; }
 
+    /// <summary>The application's client, under AddCcr. Set before the start.</summary>
+    internal CcrClient? Client { get; set; }
+
     /// <inheritdoc/>
     public Task StartAsync(CancellationToken cancellationToken)
     {
@@ -76,6 +79,7 @@ public sealed partial class CcrService : IHostedService, IBranchResource, IAsync
             RequestPatience = TimeSpan.FromMilliseconds(_options.RequestPatienceMs),
             Program = _options.Name,
             Time = _time,
+            Client = Client,
             Log = line => ServiceSession(_logger, line),
             Warnings = new LineLog(_logger),
         };

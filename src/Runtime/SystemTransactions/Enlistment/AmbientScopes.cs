@@ -33,6 +33,7 @@ internal sealed class AmbientScopes : IScopeActions
                 EfCoreCommands.ReportTo(OnStockCommand, Warn);
                 OutsideRequests.Watch();
                 DriverWrites.Watch();
+                SavedContexts.Watch();
             }
         }
     }

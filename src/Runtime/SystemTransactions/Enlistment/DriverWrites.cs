@@ -52,7 +52,8 @@ internal static class DriverWrites
     {
         // The drivers' versions use the names of several versions of OpenTelemetry's conventions.
         int backend = NumberOf(span, "db.npgsql.connection_id", "db.connection_id") ?? 0;
-        if ((CurrentScope.Find().Transaction is { } scope && EnlistedDrivers.HasSession(scope, backend))
+        bool isEnlisted = CurrentScope.Find().Transaction is { } scope && EnlistedDrivers.HasSession(scope, backend);
+        if ((isEnlisted && !ScopeInHandler.IsOpen)
             || TextOf(span, "db.query.text", "db.statement", "db.stored_procedure.name") is not { } sql)
         {
             return;
@@ -69,12 +70,14 @@ internal static class DriverWrites
             return;
         }
 
-        string text =
-            $"The work has written to {database.Name} on a driver's own connection, which is not part of the "
-            + "transaction. A rollback cannot undo that, so check the data. Get the connection from OpenAsync or "
-            + "UseCcr. If the write is meant to commit on its own, put it in a TransactionScope with Suppress.";
+        string text = isEnlisted
+            ? ScopeInHandler.MessageFor(database.Name)
+            : $"The work has written to {database.Name} on a driver's own connection, which is not part of the "
+                + "transaction. A rollback cannot undo that, so check the data. Get the connection from OpenAsync or "
+                + "UseCcr. If the write is meant to commit on its own, put it in a TransactionScope with Suppress.";
         transaction.Effect.Note(text);
-        if (writes == true && isSameHost && !hasFailed && settings.Contains('=', StringComparison.Ordinal))
+        if (writes == true && isSameHost && !hasFailed && settings.Contains('=', StringComparison.Ordinal)
+            && !TransactionContext.IsInMiddleware)
         {
             Refusal why = new(RefusalCode.EffectOutside, text);
             transaction.ForbidCommit(why);

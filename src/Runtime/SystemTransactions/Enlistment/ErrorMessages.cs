@@ -55,8 +55,7 @@ internal static class ErrorMessages
 
     public const string InBranch =
         "This code runs in a branch of its caller's transaction. A TransactionScope would be a separate transaction, "
-        + "which may commit when the caller's does not. To join the caller's transaction, remove the scope, or "
-        + "put RunAsync around the scope. If you want a separate transaction, put CcrAmbient.EnterNothing() around it.";
+        + "which may commit when the caller's does not. " + ScopeInHandler.Remedy;
 
     public const string WhichOne =
         "There are several CcrTransactions in this process, and none takes part in Transaction.Current yet, so it is "
@@ -90,7 +89,7 @@ internal static class ErrorMessages
         $"The DbContext {context} has written to {database} during a transaction, over a connection that is not part "
         + "of it. That write commits on its own, even if the transaction is rolled back. To make it part of the "
         + "transaction, register the context with UseCcr, and without Enlist=false. If it is meant so, use "
-        + "TransactionScopeOption.Suppress, or CcrAmbient.EnterNothing() in a service. This is logged once.";
+        + "TransactionScopeOption.Suppress. This is logged once.";
 
     public static string ContextWouldMiss(string context, string database) =>
         $"The DbContext {context} has not written to {database}, because its connection is not part of the "

@@ -23,9 +23,10 @@ internal sealed partial class StockScopes(CcrTransactions owner)
             WarnIfOutside(command);
         }
 
-        if (TransactionContext.IsInScopeDespiteNothing && !OptsOut(command))
+        if (command.Writes && !OptsOut(command) && ScopeInHandler.IsOpen && !IsOfMiddleware(command)
+            && !OpenTransaction.HasSession(connection))
         {
-            OutsideWarning.IfNothingIsIgnored(owner.Lines, connection.Database);
+            throw new InvalidOperationException(ScopeInHandler.MessageFor(connection.Database));
         }
 
         if (_hasWarned == 0 && EnlistedDrivers.Count(scope) is { All: > 1 }
@@ -49,7 +50,6 @@ internal sealed partial class StockScopes(CcrTransactions owner)
             return;
         }
 
-        OutsideWarning.IfNothingIsIgnored(owner.Lines, connection.Database);
         run?.StockContext ??= command.Context;
         if (run is { IsEnlisted: false })
         {
@@ -87,13 +87,17 @@ internal sealed partial class StockScopes(CcrTransactions owner)
         {
             WarnIfOutside(command);
         }
-        else
+        else if (!IsOfMiddleware(command))
         {
             throw new InvalidOperationException(ErrorMessages.ContextWouldMiss(command.Context, connection.Database));
         }
     }
 
     public static bool TurnsEnlistingOff(string connectionString) => NoEnlistment().IsMatch(connectionString);
+
+    /// <summary>True for middleware's own write, such as an access log. It must not save the endpoint's work.</summary>
+    private static bool IsOfMiddleware(StockCommand command) => TransactionContext.IsInMiddleware
+        && TransactionContext.Request?.Contexts.ContainsKey(command.Context) == false;
 
     /// <summary>Warns if a command writes on a connection that has not enlisted.</summary>
     private void WarnIfOutside(StockCommand command)

@@ -68,6 +68,35 @@ internal static class EnlistedDrivers
         return new DriverCount(npgsql, (IReadOnlyList<string>?)others ?? []);
     }
 
+    public static bool IsDriver(object participant) =>
+        DriverOf(participant) is var name && (name == "Npgsql" || OtherDrivers.Contains(name));
+
+    /// <summary>True if anything else has enlisted, or waits for the outcome. EF Core waits for its driver.</summary>
+    public static bool HasOthers(Transaction transaction, DriverCount drivers) =>
+        Known!.Enlistments(transaction).Count > drivers.All || (Known.CanReplace && Known.HasPhaseZero(transaction))
+        || (DotNetNames.CompletedHandlers.ValueOf(Known.LockOf(transaction)) as Delegate)?.GetInvocationList().Any(
+            one => one.Target is null
+                || !DriverOf(one.Target).Contains(".EntityFrameworkCore", StringComparison.Ordinal)) == true;
+
+    /// <summary>Rolls the drivers back, and keeps the other participants. False if that is impossible.</summary>
+    public static bool TryRollBackDrivers(Transaction transaction)
+    {
+        if (Known is not { CanReplace: true })
+        {
+            return false;
+        }
+
+        using CommittableTransaction rolledBack = new();
+        foreach (DriverEntry seat in Known.Enlistments(transaction).Select(Known.SeatOf)
+            .Where(one => IsDriver(one.Driver)))
+        {
+            seat.Give(new RuntimeEnlistments.Probe());
+            rolledBack.EnlistVolatile(seat.Driver, EnlistmentOptions.None);
+        }
+
+        return true;
+    }
+
     /// <summary>False if it is aborted, or has several participants. The runtime then prepares each of them.</summary>
     public static bool MayCommitInOnePhase(Transaction transaction) =>
         ScopeStatus.Of(transaction.TransactionInformation) == TransactionStatus.Active

@@ -17,14 +17,15 @@ internal static class EnlistedReaders
     private const string MySqlWrites =
         "SHOW SESSION STATUS WHERE Variable_name REGEXP '^Com_(insert|update|delete|replace|load)' AND Value <> '0'";
 
-    /// <summary>True only if every participant is a connection whose server reports no write.</summary>
+    /// <summary>True only if the server of every enlisted driver reports no write.</summary>
     public static async Task<bool> HaveOnlyReadAsync(Transaction transaction)
     {
         using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
-        foreach (object participant in EnlistedDrivers.Known!.Enlisted(transaction))
+        foreach (object participant in EnlistedDrivers.Known!.Enlisted(transaction).Where(EnlistedDrivers.IsDriver))
         {
             using DbCommand? writes = QueryFor(participant);
-            if (writes is null || await writes.ExecuteScalarAsync().ConfigureAwait(false) is not null)
+            if (writes is null || await DriverSpans.StartOwn(writes, 0, static (own, _) => own.ExecuteScalarAsync())
+                .ConfigureAwait(false) is not null)
             {
                 return false;
             }

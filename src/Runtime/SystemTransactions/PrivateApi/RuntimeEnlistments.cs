@@ -111,7 +111,8 @@ internal sealed class RuntimeEnlistments
     private static FieldInfo Required(NamedMember member) =>
         Field(member) ?? throw new MissingFieldException(member.TypeName, member.Name);
 
-    private sealed class Probe : IEnlistmentNotification
+    /// <summary>A participant without any work.</summary>
+    internal sealed class Probe : IEnlistmentNotification
     {
         public bool IsRolledBack { get; private set; }
 

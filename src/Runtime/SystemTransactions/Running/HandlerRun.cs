@@ -7,7 +7,7 @@ namespace Ccr.SystemTransactions;
 
 /// <summary>
 /// The outermost RunAsync of a service's handler (ADR 0043). Its work has a Transaction.Current, so drivers and inner
-/// scopes behave as at the root. That transaction ends with the work. Ccr's connections stay in the branch.
+/// scopes behave as at the root. Ccr's connections stay in the branch.
 /// </summary>
 internal sealed class HandlerRun(
     TransactionContext.Subordinate request, Func<CancellationToken, Task> work, DataIsolation level,
@@ -18,29 +18,19 @@ internal sealed class HandlerRun(
         PrivateMembers.RequireForScopes();
 
         // The timeout is the longest possible one, because the root's timeout ends the branch.
-        using CommittableTransaction transaction =
+        CommittableTransaction transaction =
             new(new TransactionOptions { IsolationLevel = TransactionRun.LevelOf(level) });
-        await WorkAsync(transaction, cancellation).ConfigureAwait(false);
-        if (transaction.TransactionInformation.Status != TransactionStatus.Active)
+        try
         {
-            throw new TransactionAbortedException(ErrorMessages.RolledBackElsewhere, AbruptEnd.WhyAborted(transaction));
+            await WorkAsync(transaction, cancellation).ConfigureAwait(false);
+        }
+        catch
+        {
+            transaction.Dispose();
+            throw;
         }
 
-        DriverCount drivers = EnlistedDrivers.Count(transaction)!.Value;
-        bool hasDurable = transaction.PromoterType != Guid.Empty;
-        if (hasDurable || (drivers.All > 0 && !await EnlistedReaders.HaveOnlyReadAsync(transaction)
-            .ConfigureAwait(false)))
-        {
-            throw new TransactionAbortedException(
-                ErrorMessages.DriverInHandler(EnlistedDrivers.NameOfDatabase(transaction, databases)));
-        }
-
-        // Commit only if no driver, or a single Npgsql connection, has enlisted. Other read-only connections would
-        // prepare a branch that nothing recovers, so the disposal rolls them back.
-        if (drivers is { All: 0 } or { All: 1, Npgsql: 1 })
-        {
-            await Task.Factory.FromAsync(transaction.BeginCommit, transaction.EndCommit, null).ConfigureAwait(false);
-        }
+        await HandlerEnlistments.EndAsync(transaction, request, databases).ConfigureAwait(false);
     }
 
     /// <summary>Runs the work as an inner call of another RunAsync of the handler.</summary>

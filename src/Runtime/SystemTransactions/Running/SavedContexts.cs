@@ -6,7 +6,8 @@ namespace Ccr.SystemTransactions;
 
 /// <summary>
 /// Rejects SaveChanges on a DbContext that has saved in a rolled-back attempt, or still tracks an entity from one. It
-/// uses EF Core's diagnostic events, so it also covers contexts without UseCcr.
+/// uses EF Core's diagnostic events, so it also covers contexts without UseCcr. It also records the contexts of an
+/// endpoint, which middleware must not save outside the transaction.
 /// </summary>
 internal sealed class SavedContexts : IObserver<DiagnosticListener>, IObserver<KeyValuePair<string, object?>>
 {
@@ -14,10 +15,8 @@ internal sealed class SavedContexts : IObserver<DiagnosticListener>, IObserver<K
     private const string Saving = $"{EfCore}.Update.SaveChangesStarting";
     private const string Tracking = $"{EfCore}.ChangeTracking.StartedTracking";
 
-    private static readonly Lazy<IDisposable> Subscription =
-        new(static () => DiagnosticListener.AllListeners.Subscribe(new SavedContexts()));
-
-    public static void Watch() => _ = Subscription.Value;
+    /// <summary>Starts to listen, for the rest of the process.</summary>
+    public static void Watch() => DiagnosticListener.AllListeners.Subscribe(new SavedContexts());
 
     public void OnNext(DiagnosticListener value)
     {
@@ -25,7 +24,8 @@ internal sealed class SavedContexts : IObserver<DiagnosticListener>, IObserver<K
         {
             // The subscription ends with the listener.
             value.Subscribe(
-                this, static name => name == Saving || (name == Tracking && RunAttempt.Current is not null));
+                this, static name => name == Saving
+                    || (name == Tracking && (RunAttempt.Current is not null || TransactionContext.IsInEndpoint)));
         }
     }
 
@@ -35,6 +35,12 @@ internal sealed class SavedContexts : IObserver<DiagnosticListener>, IObserver<K
             is { } entity)
         {
             RunAttempt.Current?.Track(entity);
+        }
+
+        if (value.Key == Tracking && TransactionContext.IsInEndpoint
+            && EfCoreNames.EntryContext.ValueOf(EfCoreNames.TrackedEntry.ValueOf(value.Value)) is { } tracking)
+        {
+            TransactionContext.Request?.Contexts.TryAdd(tracking.GetType().Name, true);
         }
 
         if (value.Key == Saving && RunAttempt.Current is { } attempt && TransactionContext.IsActive

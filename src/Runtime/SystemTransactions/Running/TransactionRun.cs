@@ -34,7 +34,6 @@ internal sealed class TransactionRun(
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
     public async ValueTask RunAsync()
     {
-        SavedContexts.Watch();
         EscapedWrites.WarnOfNewTransaction();
         cancellation.ThrowIfCancellationRequested();
         if (await AttemptAsync(retries: 0).ConfigureAwait(false))

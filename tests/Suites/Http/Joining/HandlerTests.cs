@@ -122,6 +122,7 @@ public sealed class HandlerTests(World world, ITestOutputHelper output) : Joinin
                 (_, ended) => status = ended.Transaction!.TransactionInformation.Status;
         }, CancellationToken.None)));
 
+        await Until.TrueAsync(() => Task.FromResult(status is not null), "the participant hears the outcome");
         Assert.Equal((1, TransactionStatus.Committed), (await CountAsync(Middle, 1), status));
     }
 
@@ -148,9 +149,9 @@ public sealed class HandlerTests(World world, ITestOutputHelper output) : Joinin
             ("entered", () => Ways.All["OpenNpgsql"](1), "Use RunAsync instead of BeginAsync"),
             ("HTTP", () => Ways.All["a scope, RunAsync"](1), "put RunAsync around the scope"),
             ("HTTP", () => Ways.All["a scope, UseCcr"](1), "put RunAsync around the scope"),
+            ("HTTP", () => Ways.All["RequiresNew, a service"](1), "put RunAsync around the scope"),
             ("HTTP+Run", () => Ccr.AssistAsync(["own"]).AsTask(), "Remove Assist"),
             ("HTTP+Run", () => Ccr.Transactions.OpenAsync("own").AsTask(), "CcrRuntime.OpenAsync"),
-            ("RunAsync", () => Ways.All["EnterNothing, CreateConnection"](1), "TransactionScopeOption.Suppress"),
         ];
         foreach ((string place, Func<Task> work, string advice) in cells)
         {

@@ -6,10 +6,15 @@ namespace Ccr.Http.Tests;
 [Trait("Category", "Integration")]
 public sealed class JoiningTableTests(World world, ITestOutputHelper output) : JoiningTest(world, output)
 {
+    private const int RootPlaces = 4;
+    private const string Nothing = "EnterNothing";
+
     [Fact]
     public async Task Each_way_has_its_recorded_result_in_each_place()
     {
-        List<string> lines = [LineOf("", Places.Keys)];
+        string[] roots = [.. Places.Keys.Take(RootPlaces)];
+        List<string> lines = [LineOf("", [.. roots, "handler", "+Run"])];
+        Dictionary<string, List<string>> rows = [];
         foreach (string way in Ways.All.Keys)
         {
             List<string> cells = [];
@@ -18,7 +23,14 @@ public sealed class JoiningTableTests(World world, ITestOutputHelper output) : J
                 cells.Add(await CellAsync(way, place));
             }
 
-            lines.Add(LineOf(way, cells));
+            // Only differences are recorded: between HTTP and gRPC, and between EnterNothing and Suppress.
+            rows[way] = cells =
+                [.. cells[..RootPlaces], .. cells[^4..^2].Zip(cells[^2..], (a, b) => a == b ? a : $"{a}/{b}")];
+            if (!way.StartsWith(Nothing, StringComparison.Ordinal)
+                || rows.GetValueOrDefault($"Suppress{way[Nothing.Length..]}")?.SequenceEqual(cells) != true)
+            {
+                lines.Add(LineOf(way, cells));
+            }
         }
 
         string observed = Path.Combine(AppContext.BaseDirectory, $"joining-{Environment.UserName}.txt");

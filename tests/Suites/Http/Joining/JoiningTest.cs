@@ -11,6 +11,7 @@ using Grpc.Core.Interceptors;
 using Grpc.Net.Client;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Npgsql;
@@ -39,6 +40,9 @@ public abstract class JoiningTest(World world, ITestOutputHelper output)
     protected delegate Task Place(Func<Task> work, Action end);
 
     protected string Middle { get; private set; } = "";
+
+    /// <summary>Runs around each endpoint of "middle".</summary>
+    protected Func<Func<Task>, HttpContext, Task> Middleware { get; set; } = (next, _) => next();
 
     protected CcrRuntime Ccr => CcrOf(_middle);
 
@@ -69,6 +73,7 @@ public abstract class JoiningTest(World world, ITestOutputHelper output)
             AddEndpoints,
             app =>
             {
+                app.Use((http, next) => Middleware(() => next(http), http));
                 app.MapGrpcService<GrpcService>();
                 app.MapPost("/work", HandleAsync);
             });

@@ -15,15 +15,10 @@ public sealed class OutsideWarningTests(World world, ITestOutputHelper output) :
     {
         (string Way, string Place, string Kind)[] cells =
         [
-            ("Suppress, UseCcr", "HTTP", "scope-ignored"),
-            ("an incomplete scope, a service", "gRPC", "scope-ignored"),
-            ("Suppress, OpenAsync", "entered", "scope-ignored"),
             ("a scope, OpenAsync", "entered", "separate-scope"),
             ("RequiresNew, a service", "entered", "scope-ignored"),
-            ("Suppress, RunAsync", "HTTP", "scope-ignored"),
             ("a late task with RunAsync", "RunAsync", "late-task"),
             ("a late task's RunAsync, after it", "HTTP", "late-task"),
-            ("EnterNothing, OpenAsync", "RunAsync", "not-suppressed"),
         ];
         foreach ((string way, string place, string kind) in cells)
         {

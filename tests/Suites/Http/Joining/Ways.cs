@@ -51,6 +51,9 @@ internal sealed class Ways(CcrRuntime ccr, NpgsqlDataSource driver, string conne
         ["a scope, OpenAsync"] = row => InScopeAsync(Required, () => OpenAsync(row)),
         ["a scope, UseCcr"] = row => InScopeAsync(Required, () => SaveAsync(Joined(), row)),
         ["a scope, RunAsync"] = row => InScopeAsync(Required, () => RunAsync(row)),
+        ["a scope, a context without UseCcr"] = row => InScopeAsync(Required, () => SaveAsync(Plain(), row)),
+        ["a scope, a driver's connection"] =
+            row => InScopeAsync(Required, () => WriteAsync(driver.CreateConnection(), row)),
         ["a scope, a service"] = row => InScopeAsync(Required, () => CallAsync(row)),
         ["an incomplete scope, a service"] = row => InScopeAsync(Required, () => CallAsync(row), completes: false),
         ["RequiresNew, OpenAsync"] = row => InScopeAsync(RequiresNew, () => OpenAsync(row)),
@@ -61,10 +64,11 @@ internal sealed class Ways(CcrRuntime ccr, NpgsqlDataSource driver, string conne
         ["Suppress, a driver's connection"] =
             row => InScopeAsync(Suppress, () => WriteAsync(driver.CreateConnection(), row)),
         ["Suppress, RunAsync"] = row => InScopeAsync(Suppress, () => RunAsync(row)),
+        ["Suppress, a scope"] = row => InScopeAsync(Suppress, () => InScopeAsync(Required, () => OpenAsync(row))),
         ["Suppress, a service"] = row => InScopeAsync(Suppress, () => CallAsync(row)),
         ["Suppress, a late task"] = row => InScopeAsync(Suppress, () => StartLate(() => CreateAsync(row))),
         ["EnterNothing, OpenAsync"] = row => InNothingAsync(() => OpenAsync(row)),
-        ["EnterNothing, CreateConnection"] = row => InNothingAsync(() => CreateAsync(row)),
+        ["EnterNothing, UseCcr"] = row => InNothingAsync(() => SaveAsync(Joined(), row)),
         ["EnterNothing, a driver's connection"] =
             row => InNothingAsync(() => WriteAsync(driver.CreateConnection(), row)),
         ["EnterNothing, RunAsync"] = row => InNothingAsync(() => RunAsync(row)),
