@@ -184,6 +184,18 @@ public sealed partial class GrpcTests(World world) : IAsyncLifetime
         await RollsBackAsync("AddCcrInterceptor");
     }
 
+    [Theory]
+    [InlineData(MethodType.ClientStreaming)]
+    [InlineData(MethodType.DuplexStreaming)]
+    public async Task A_write_that_an_early_refusal_cancels_reports_that_refusal(MethodType kind)
+    {
+        await using GrpcService bare = await GrpcService.StartAsync(world.Osaka, world.NewName("osaka"), false);
+        await world.Tokyo.FindsAsync(bare.Name);
+        CallInvoker client = bare.Plain().Intercept(new CcrClientInterceptor(bare.Name), new CancelledWrites());
+        await Assert.ThrowsAsync<CcrRefusedException>(() => CallAsync(kind, by: client));
+        await RollsBackAsync("AddCcrInterceptor");
+    }
+
     [Fact]
     public async Task A_failure_rolls_back_also_where_the_caller_uses_the_handler_of_HTTP()
     {

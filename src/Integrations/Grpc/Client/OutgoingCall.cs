@@ -171,8 +171,17 @@ internal sealed class OutgoingCall<TRequest, TResponse>
         async Task<bool> WrittenAsync(SentCall<TRequest, TResponse> sent)
         {
             sent.Requests!.WriteOptions = WriteOptions;
-            await write(sent.Requests).ConfigureAwait(false);
-            return true;
+            try
+            {
+                await write(sent.Requests).ConfigureAwait(false);
+                return true;
+            }
+            catch (RpcException e) when (e.StatusCode == StatusCode.Cancelled)
+            {
+                throw await sent.EndAsync().ConfigureAwait(false) is { StatusCode: not StatusCode.Cancelled } end
+                    ? end
+                    : e;
+            }
         }
     }
 

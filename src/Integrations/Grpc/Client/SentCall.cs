@@ -1,3 +1,4 @@
+using Ccr.Http;
 using Grpc.Core;
 
 namespace Ccr.Grpc;
@@ -25,4 +26,32 @@ internal sealed record SentCall<TRequest, TResponse>(
     public Task<TResponse>? Response { get; }
 
     public IAsyncStreamReader<TResponse>? Responses { get; }
+
+    /// <summary>
+    /// How a call has ended whose write was cancelled. If the service responds early, Grpc.Net.Client cancels a running
+    /// write before it records the status. Null if only the rest of the response stream has the status.
+    /// </summary>
+    public async Task<RpcException?> EndAsync()
+    {
+        try
+        {
+            if (Response is not null)
+            {
+                await Response.ConfigureAwait(false);
+                return new RpcException(GetStatus(), GetTrailers());
+            }
+
+            // A refusal has no messages, so this read takes none from the caller.
+            if ((await Headers.ConfigureAwait(false)).Get(CcrActionMiddleware.RefusedHeader) is not null)
+            {
+                await Responses!.MoveNext(CancellationToken.None).ConfigureAwait(false);
+            }
+
+            return null;
+        }
+        catch (Exception e) when (e is RpcException or InvalidOperationException)
+        {
+            return e as RpcException; // otherwise the caller is reading, and gets the status there
+        }
+    }
 }
