@@ -313,10 +313,8 @@ internal sealed partial class PoolQueue(DriverPool driver)
             List<PoolQueue> sharing = ticket.Transaction.Tickets.ConvertAll(one => one.Pool)
                 .FindAll(one => one.Driver.Server == driver.Server);
             int share = Math.Max(1, sharing.Sum(one => one._admitted.Count(IsConnected)) / sharing.Count);
-            foreach (PoolQueue other in sharing.Where(one => one != this && one._admitted.Count > share))
-            {
-                other.Limit(share, shrinking);
-            }
+            List<PoolQueue> larger = sharing.FindAll(one => one != this && one._admitted.Count > share);
+            larger.ForEach(other => other.Limit(share, shrinking));
 
             if (waits = _admitted.Count > 1)
             {
@@ -324,6 +322,10 @@ internal sealed partial class PoolQueue(DriverPool driver)
                 ticket.Admitted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
                 Move(ticket, TicketState.Queued, null);
                 QueueOf(ticket).AddFirst(ticket.Node);
+            }
+            else if (larger.Count > 0)
+            {
+                Limit(share, shrinking); // this pool takes the freed connections, and must return them after the burst
             }
         }
 
