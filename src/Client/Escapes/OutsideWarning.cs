@@ -18,37 +18,12 @@ internal static class OutsideWarning
     /// <summary>A task has outlived its failed attempt.</summary>
     public const string LateTask = "late-task";
 
-    /// <summary>A scope has no effect, because an action is entered.</summary>
+    /// <summary>A handler's scope does not get its isolation level.</summary>
     public const string ScopeIgnored = "scope-ignored";
-
-    /// <summary>A scope in an entered action is a transaction of its own.</summary>
-    public const string SeparateScope = "separate-scope";
 
     /// <summary>A DbContext has unsaved changes at the commit.</summary>
     public const string Unsaved = "unsaved-changes";
 
     /// <summary>A tracked change may have survived the rollback of a savepoint.</summary>
     public const string NotUndone = "not-undone";
-
-    /// <summary>Call it before work that joins the entered transaction.</summary>
-    /// <param name="target">The database or service.</param>
-    public static void IfScopeIsIgnored(string target)
-    {
-        if (TransactionContext.IsInUnclearScope && TransactionContext.Entered is TransactionContext.Root entered)
-        {
-            entered.Lines.WarnOutside(
-                ScopeIgnored,
-                $"A TransactionScope is ignored: work at {target} joins the action of CcrAmbient.Enter, also with "
-                + "RequiresNew. Use RunAsync instead of BeginAsync, or put CcrAmbient.EnterNothing() around the "
-                + "scope. This is logged once.");
-        }
-    }
-
-    /// <summary>Call it when Ccr joins a scope.</summary>
-    public static void IfScopeIsSeparate() => (TransactionContext.Entered as TransactionContext.Root)?.Lines
-        .WarnOutside(
-            SeparateScope,
-            "A TransactionScope does not join the action of CcrAmbient.Enter, and commits on its own. To get one "
-            + "transaction, use RunAsync instead of BeginAsync. If it is meant so, put CcrAmbient.EnterNothing() "
-            + "around the scope. This is logged once.");
 }

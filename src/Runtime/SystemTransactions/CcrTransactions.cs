@@ -280,14 +280,13 @@ public sealed class CcrTransactions : IAsyncDisposable
 
     private Lazy<Task<ScopeAction>> Add(Transaction transaction, bool isRun, bool isAssisted)
     {
-        if (TransactionContext.Entered is TransactionContext.Subordinate)
+        if (TransactionContext.Entered is not null)
         {
-            throw new InvalidOperationException(ErrorMessages.InBranch);
+            throw new InvalidOperationException(UnclearScope.Advice);
         }
 
         if (!isRun)
         {
-            OutsideWarning.IfScopeIsSeparate();
             EscapedWrites.WarnOfNewScope();
         }
 

@@ -372,7 +372,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
 
         if (TransactionContext.Scope is not null && XaActions.TransactionFor(_database) is not TransactionContext.Root)
         {
-            ScopeInHandler.Check(_database.Name);
+            UnclearScope.Check(_database.Name);
             throw new InvalidOperationException(
                 $"The connection to {_database.Name} cannot join this TransactionScope. "
                 + "Ccr is not running: call AddCcr, and start the host before the scope.");

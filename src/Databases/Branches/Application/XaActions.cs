@@ -114,8 +114,7 @@ public static class XaActions
         this XaDatabase database, XaOpenOptions? options = null, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(database);
-        ScopeInHandler.Check(database.Name);
-        OutsideWarning.IfScopeIsIgnored(database.Name);
+        UnclearScope.Check(database.Name);
         return TransactionFor(database) switch
         {
             TransactionContext.Root root => OfScopeAsync(root.Action.OpenAsync(database, options, cancellation)),

@@ -43,11 +43,10 @@ internal abstract class ServiceRequest(string server)
     /// <exception cref="CcrRefusedException">The action is rolled back already, or can only be.</exception>
     public static ServiceRequest? Begin(string server, bool isRead = false)
     {
-        OutsideWarning.IfScopeIsIgnored(server);
-        if (!isRead && TransactionContext.Request is { } handler)
+        if (!isRead)
         {
-            ScopeInHandler.Check(server);
-            handler.HasOtherWork = true;
+            UnclearScope.Check(server);
+            TransactionContext.Request?.HasOtherWork = true;
         }
 
         return TransactionContext.Current switch

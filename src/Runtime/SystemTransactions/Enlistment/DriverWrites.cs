@@ -53,7 +53,7 @@ internal static class DriverWrites
         // The drivers' versions use the names of several versions of OpenTelemetry's conventions.
         int backend = NumberOf(span, "db.npgsql.connection_id", "db.connection_id") ?? 0;
         bool isEnlisted = CurrentScope.Find().Transaction is { } scope && EnlistedDrivers.HasSession(scope, backend);
-        if ((isEnlisted && !ScopeInHandler.IsOpen)
+        if ((isEnlisted && !TransactionContext.IsInUnclearScope)
             || TextOf(span, "db.query.text", "db.statement", "db.stored_procedure.name") is not { } sql)
         {
             return;
@@ -71,7 +71,7 @@ internal static class DriverWrites
         }
 
         string text = isEnlisted
-            ? ScopeInHandler.MessageFor(database.Name)
+            ? UnclearScope.MessageFor(database.Name)
             : $"The work has written to {database.Name} on a driver's own connection, which is not part of the "
                 + "transaction. A rollback cannot undo that, so check the data. Get the connection from OpenAsync or "
                 + "UseCcr. If the write is meant to commit on its own, put it in a TransactionScope with Suppress.";

@@ -53,10 +53,6 @@ internal static class ErrorMessages
         "The transaction is a SubordinateTransaction, which needs MSDTC. Use a TransactionScope or a "
         + "CommittableTransaction.";
 
-    public const string InBranch =
-        "This code runs in a branch of its caller's transaction. A TransactionScope would be a separate transaction, "
-        + "which may commit when the caller's does not. " + ScopeInHandler.Remedy;
-
     public const string WhichOne =
         "There are several CcrTransactions in this process, and none takes part in Transaction.Current yet, so it is "
         + "unclear which one the request belongs to. Open a connection, or call Assist, before the first request; or "

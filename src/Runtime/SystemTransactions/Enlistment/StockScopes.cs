@@ -23,10 +23,10 @@ internal sealed partial class StockScopes(CcrTransactions owner)
             WarnIfOutside(command);
         }
 
-        if (command.Writes && !OptsOut(command) && ScopeInHandler.IsOpen && !IsOfMiddleware(command)
+        if (command.Writes && !OptsOut(command) && TransactionContext.IsInUnclearScope && !IsOfMiddleware(command)
             && !OpenTransaction.HasSession(connection))
         {
-            throw new InvalidOperationException(ScopeInHandler.MessageFor(connection.Database));
+            throw new InvalidOperationException(UnclearScope.MessageFor(connection.Database));
         }
 
         if (_hasWarned == 0 && EnlistedDrivers.Count(scope) is { All: > 1 }

@@ -147,6 +147,7 @@ public sealed class HandlerTests(World world, ITestOutputHelper output) : Joinin
         [
             ("HTTP", () => Ways.All["OpenNpgsql"](1), "Move this call into the work of RunAsync"),
             ("entered", () => Ways.All["OpenNpgsql"](1), "Use RunAsync instead of BeginAsync"),
+            ("entered", () => Ways.All["a scope, OpenAsync"](1), "use RunAsync instead of BeginAsync"),
             ("HTTP", () => Ways.All["a scope, RunAsync"](1), "put RunAsync around the scope"),
             ("HTTP", () => Ways.All["a scope, UseCcr"](1), "put RunAsync around the scope"),
             ("HTTP", () => Ways.All["RequiresNew, a service"](1), "put RunAsync around the scope"),

@@ -15,8 +15,6 @@ public sealed class OutsideWarningTests(World world, ITestOutputHelper output) :
     {
         (string Way, string Place, string Kind)[] cells =
         [
-            ("a scope, OpenAsync", "entered", "separate-scope"),
-            ("RequiresNew, a service", "entered", "scope-ignored"),
             ("a late task with RunAsync", "RunAsync", "late-task"),
             ("a late task's RunAsync, after it", "HTTP", "late-task"),
         ];
