@@ -57,7 +57,8 @@ internal static class TransientErrors
 
     /// <summary>The message, with that of a database's error which a library such as EF Core has wrapped.</summary>
     public static string MessageOf(Exception error) => error is not (DbException or CcrException)
-        && CausesOf(error).OfType<DbException>().FirstOrDefault() is { } cause
+        && (CausesOf(error).FirstOrDefault(one => one is DbException)
+            ?? error.InnerException as InvalidOperationException) is { } cause
             ? $"{error.Message} {cause.Message}"
             : error.Message;
 

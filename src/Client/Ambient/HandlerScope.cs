@@ -45,6 +45,8 @@ internal sealed class HandlerScope(Transaction transaction, DataIsolation level,
         }
     }
 
+    public bool Has(Transaction other) => transaction.Equals(other);
+
     /// <summary>Creates the scope of an inner RunAsync, which may outlive the scope that it was started in.</summary>
     public HandlerScope BeginInner() => new(transaction, level, runs);
 

@@ -133,6 +133,14 @@ internal abstract partial class TransactionContext
         return Entries.Value is { IsSuspended: true } entry ? actions.Append(entry.Context.Identity) : actions;
     }
 
+    /// <summary><see cref="Open"/>, and the transactions around it that RequiresNew has suspended.</summary>
+    public static IEnumerable<TransactionContext> FindRepeating() => CurrentScope.Transactions()
+        .TakeWhile(static scope => scope is not null)
+        .Select(static scope => Entries.Value is { Run: { } run } entry && run.Has(scope!)
+            ? entry.Context
+            : Scopes?.FindOpen(scope!)?.Context)
+        .Prepend(Open).OfType<TransactionContext>();
+
     /// <inheritdoc cref="CcrAmbient.AddSource"/>
     public static void AddSource(Func<AtomicAction?> source)
     {
@@ -174,11 +182,9 @@ internal abstract partial class TransactionContext
         public TransactionScope? OuterScope { get; } = CurrentScope.Find().Scope;
 
         /// <summary>False in an inner scope that hides this entry, and in a task that has outlived one.</summary>
-        public bool IsCurrent => Run?.IsCurrent ?? CurrentScope.Find() switch
-        {
-            (null, _) => CurrentScope.Key is not { } key || key == _scopeKey,
-            var (scope, transaction) => !CurrentScope.HasSuppress(scope, transaction, inside: OuterScope),
-        };
+        public bool IsCurrent => Run?.IsCurrent ?? (CurrentScope.Find().Scope is null
+            ? CurrentScope.Key is not { } key || key == _scopeKey
+            : !CurrentScope.Transactions(inside: OuterScope).Contains(null));
 
         /// <summary>True if an inner scope hides a branch whose request waits for that scope.</summary>
         public bool IsSuspended => Run?.IsSuspended

@@ -79,12 +79,15 @@ internal sealed class OutsideRequests : IObserver<DiagnosticListener>, IObserver
         }
         else if (!KnownAddresses.IsRepeatable(address))
         {
-            (TransactionContext.Open ?? (EscapedWrites.AreWatched ? EscapedWrites.Unentered?.Context : null))?.Effect
-                .Note(
-                    $"The work has sent a {request.Method} request to {DestinationOf(address)}, which a rollback "
-                    + "cannot undo. Send it from AfterCommit or the outbox. If it may be repeated, send it in a "
-                    + $"TransactionScope with Suppress, or call AllowRepeatedRequests(\"{address.IdnHost}\") in "
-                    + "AddCcr.");
+            string text =
+                $"The work has sent a {request.Method} request to {DestinationOf(address)}, which a rollback cannot "
+                + "undo. Send it from AfterCommit or the outbox. If it may be repeated, send it in a TransactionScope "
+                + $"with Suppress, or call AllowRepeatedRequests(\"{address.IdnHost}\") in AddCcr.";
+            (EscapedWrites.AreWatched ? EscapedWrites.Unentered : null)?.Context.Effect.Note(text);
+            foreach (TransactionContext repeating in TransactionContext.FindRepeating())
+            {
+                repeating.Effect.Note(text);
+            }
         }
     }
 

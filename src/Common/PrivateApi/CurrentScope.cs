@@ -25,27 +25,23 @@ internal static class CurrentScope
         return (found[2] as TransactionScope, found[1] as Transaction);
     }
 
-    /// <summary>True if a scope, or one around it, was created with Suppress.</summary>
-    /// <param name="innermost">The scope from <see cref="Find"/>.</param>
-    /// <param name="transaction">Its transaction.</param>
-    /// <param name="inside">The search ends before this scope.</param>
-    public static bool HasSuppress(TransactionScope innermost, Transaction? transaction, TransactionScope? inside)
+    /// <summary>The transactions of the open scopes, from the inside out. Null stands for Suppress.</summary>
+    /// <param name="inside">The list ends before this scope.</param>
+    public static IEnumerable<Transaction?> Transactions(TransactionScope? inside = null)
     {
+        (object? scope, Transaction? transaction) = Find();
         Transaction? inner = null;
-        for (object? scope = innermost; scope is not null && scope != inside;
-            scope = DotNetNames.OuterScope.ValueOf(scope))
+        for (; scope is not null && scope != inside; scope = DotNetNames.OuterScope.ValueOf(scope))
         {
             // The empty scope of BeginOutliving lies between two scopes of one transaction.
             Transaction? outer = DotNetNames.OuterTransaction.ValueOf(scope) as Transaction;
-            if (transaction is null && inner?.Equals(outer) != true)
+            if (transaction is not null || inner?.Equals(outer) != true)
             {
-                return true;
+                yield return transaction;
             }
 
             (inner, transaction) = (transaction, outer);
         }
-
-        return false;
     }
 
     /// <summary>Creates a scope that may end after the scope around it. Call it only in an async method.</summary>

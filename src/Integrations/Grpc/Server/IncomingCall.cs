@@ -47,6 +47,7 @@ internal sealed class IncomingCall<TResponse>(
     private async Task HandleAsync(BranchContext branch, CancellationToken either)
     {
         TransactionContext.Subordinate request = TransactionContext.Request!;
+        ResponseCallbacks.AddTo(call.GetHttpContext());
         branch.Work.NoteHandler(call.Method);
         branch.Effect.IsAccepted |= call.RequestHeaders.Get(OutsideEffect.AcceptedHeader) is not null;
         try

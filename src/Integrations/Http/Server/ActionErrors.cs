@@ -5,8 +5,8 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Ccr.Http;
 
-/// <summary>Sees the exception of a controller's action. A filter of MVC can handle it inside the endpoint.</summary>
-internal sealed class ActionErrors : IActionFilter, IOrderedFilter
+/// <summary>Sees an exception of an action or a filter of MVC. Another filter can handle it in the endpoint.</summary>
+internal sealed class ActionErrors : IActionFilter, IExceptionFilter, IOrderedFilter
 {
     /// <summary>The innermost filter.</summary>
     public int Order => int.MaxValue;
@@ -18,11 +18,10 @@ internal sealed class ActionErrors : IActionFilter, IOrderedFilter
     {
     }
 
-    public void OnActionExecuted(ActionExecutedContext context)
-    {
-        if (context.Exception is { } error)
-        {
-            (context.HttpContext.Features.Get<IEndpointFeature>() as JoinedEndpoint)?.Error ??= error;
-        }
-    }
+    public void OnActionExecuted(ActionExecutedContext context) => Note(context, context.Exception);
+
+    public void OnException(ExceptionContext context) => Note(context, context.Exception);
+
+    private static void Note(FilterContext context, Exception? error) =>
+        (context.HttpContext.Features.Get<IEndpointFeature>() as JoinedEndpoint)?.Error ??= error;
 }

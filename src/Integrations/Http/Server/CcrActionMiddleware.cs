@@ -80,6 +80,7 @@ internal sealed class CcrActionMiddleware(RequestDelegate next, CcrService servi
             http.RequestAborted = stop.Token; // what a handler does ends with its branch
             TransactionContext.Subordinate request = TransactionContext.Request!;
             JoinedEndpoint endpoint = JoinedEndpoint.AddTo(http, request);
+            ResponseCallbacks.AddTo(http);
             await next(http).ConfigureAwait(false);
             if ((endpoint.Error ?? http.Features.Get<IExceptionHandlerFeature>()?.Error) is { } error)
             {

@@ -72,9 +72,10 @@ internal static class DriverWrites
 
         string text = isEnlisted
             ? UnclearScope.MessageFor(database.Name)
-            : $"The work has written to {database.Name} on a driver's own connection, which is not part of the "
-                + "transaction. A rollback cannot undo that, so check the data. Get the connection from OpenAsync or "
-                + "UseCcr. If the write is meant to commit on its own, put it in a TransactionScope with Suppress.";
+            : $"{(TransactionContext.IsInMiddleware ? "A service's middleware" : "The work")} has written to "
+                + $"{database.Name} on a driver's own connection, which is not part of the transaction. A rollback "
+                + "cannot undo that, so check the data. Get the connection from OpenAsync or UseCcr. If the write is "
+                + "meant to commit on its own, put it in a TransactionScope with Suppress.";
         transaction.Effect.Note(text);
         if (writes == true && isSameHost && !hasFailed && settings.Contains('=', StringComparison.Ordinal)
             && !TransactionContext.IsInMiddleware)

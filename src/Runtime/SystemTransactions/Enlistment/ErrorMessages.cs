@@ -9,9 +9,9 @@ namespace Ccr.SystemTransactions;
 internal static class ErrorMessages
 {
     public const string NoScope =
-        "There is no Transaction.Current: open a TransactionScope first, with TransactionScopeAsyncFlowOption.Enabled "
-        + "if the code uses await. Or do this work in CcrRuntime.RunAsync. Under Suppress or EnterNothing, call "
-        + "RunAsync again, or use CreateConnection.";
+        "There is no Transaction.Current. Under Suppress or EnterNothing, use CreateConnection, or call RunAsync "
+        + "again. Otherwise do this work in CcrRuntime.RunAsync, or open a TransactionScope first, with "
+        + "TransactionScopeAsyncFlowOption.Enabled if the code uses await.";
 
     public const string NoScopeInHandler =
         "This code runs in a branch of its caller's transaction, which CcrTransactions cannot open. Use "

@@ -58,8 +58,10 @@ public sealed class EndpointTests(World world, ITestOutputHelper output) : Joini
             }));
     }
 
-    [Fact]
-    public async Task An_exception_that_a_filter_of_MVC_handles_rolls_back_too()
+    [Theory]
+    [InlineData("half")]
+    [InlineData("filtered")]
+    public async Task An_exception_that_a_filter_of_MVC_handles_rolls_back_too(string path)
     {
         WebApplication service = await StartAsync(
             [.. SettingsOf("mvc", await NewDatabaseAsync()), "--Ccr:ServeAs=mvc"],
@@ -70,7 +72,7 @@ public sealed class EndpointTests(World world, ITestOutputHelper output) : Joini
             null, null);
 
         CcrException error = await Assert.ThrowsAnyAsync<CcrException>(() => CcrOf(shop).RunAsync(
-            cancel => ClientOf(shop).PostAsync(new Uri($"{service.Urls.First()}/half"), null, cancel)));
+            cancel => ClientOf(shop).PostAsync(new Uri($"{service.Urls.First()}/{path}"), null, cancel)));
 
         Assert.Contains("half done", error.Message);
     }
@@ -143,6 +145,40 @@ public sealed class EndpointTests(World world, ITestOutputHelper output) : Joini
         Assert.NotNull(error);
         Assert.Equal(
             (2, 1, 0), (await CountAsync(Middle, 1), await CountAsync(Middle, 2), await CountAsync(Middle, 3)));
+    }
+
+    [Fact]
+    public async Task The_callbacks_of_a_response_without_a_body_work_in_the_transaction()
+    {
+        TaskCompletionSource completed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        Middleware = (_, http) =>
+        {
+            http.Response.OnStarting(() => Ways.All["CreateConnection"](1));
+            http.Response.OnCompleted(async () =>
+            {
+                await Record.ExceptionAsync(() => Ways.All["UseCcr"](2));
+                completed.SetResult();
+            });
+            return Task.CompletedTask;
+        };
+
+        await Assert.ThrowsAsync<FormatException>(() => Caller.RunAsync(async _ =>
+        {
+            await PostAsync(() => Task.CompletedTask);
+            await completed.Task;
+            throw new FormatException();
+        }));
+
+        Assert.Equal((0, 0), (await CountAsync(Middle, 1), await CountAsync(Middle, 2)));
+    }
+
+    [Fact]
+    public async Task The_caller_learns_why_a_context_was_rejected()
+    {
+        CcrException error = await Assert.ThrowsAnyAsync<CcrException>(() => Caller.RunAsync(
+            _ => Record.ExceptionAsync(() => PostAsync(() => Ways.All["a context without UseCcr"](1)))));
+
+        Assert.Contains("Register the context with UseCcr", error.Message);
     }
 
     [Fact]
@@ -277,4 +313,21 @@ public sealed class HalfDoneController(CcrRuntime ccr) : Controller
 
     public override void OnActionExecuted(ActionExecutedContext context) =>
         (context.Result, context.ExceptionHandled) = (Conflict(), true);
+}
+
+/// <summary>Its action writes, and its action filter then throws. Its exception filter responds with 409.</summary>
+public sealed class FilteredController(CcrRuntime ccr) : Controller
+{
+    [HttpPost("/filtered")]
+    [Conflict]
+    public async Task PostAsync() => await (await ccr.OpenAsync("own")).ExecuteAsync("INSERT INTO t VALUES (1)");
+
+    public override void OnActionExecuted(ActionExecutedContext context) =>
+        throw new FormatException("The work is half done.");
+
+    private sealed class ConflictAttribute : ExceptionFilterAttribute
+    {
+        public override void OnException(ExceptionContext context) =>
+            (context.Result, context.ExceptionHandled) = (new ConflictResult(), true);
+    }
 }

@@ -48,6 +48,12 @@ public sealed class RepeatedEffectTests(World world, ITestOutputHelper output) :
                 Caller, () => call(() => Ccr.RunAsync(_ => ThenConflictAsync(clients[0], inDatabase: true))));
         }
 
+        Func<Task> apart = () => ThenConflictAsync(
+            () => Ways.InScopeAsync(TransactionScopeOption.RequiresNew, () => Ccr.RunAsync(_ => clients[0]())));
+        await SendsOnceAsync(Ccr, apart);
+        await SendsOnceAsync(Caller, () => ThenConflictAsync(() => PostAsync(
+            () => Ccr.RunAsync(_ => Ways.InScopeAsync(TransactionScopeOption.RequiresNew, clients[0])))));
+
         _attempts = 0;
         using GrpcChannel channel = GrpcChannel.ForAddress(address, new() { HttpClient = _client });
         await Assert.ThrowsAsync<CcrRefusedException>(() => Ccr.RunAsync(_ => ThenConflictAsync(
