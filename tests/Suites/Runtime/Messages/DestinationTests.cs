@@ -199,6 +199,8 @@ public sealed class DestinationTests(Servers servers, ITestOutputHelper output) 
         await ExecuteAsync(report, "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT count(*) FROM t");
         await SendAllAsync(ccr, 1_000, "q", _ => "hot");
         await HasRowsAsync(orders, "outbox", 0);
+        await CommitAsync(ccr, "second"); // the relay records a deletion after its commit, and before the next one
+        await HasRowsAsync(orders, "outbox", 0);
 
         long read = await ccr.RunAsync(async cancel =>
         {
