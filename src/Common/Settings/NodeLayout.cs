@@ -10,6 +10,8 @@ namespace Ccr.Client;
 /// </summary>
 public sealed class NodeLayout
 {
+    private const string FilesSocketName = "files.sock";
+
     /// <summary>Creates the layout for a data directory.</summary>
     public NodeLayout(string directory)
     {
@@ -27,7 +29,7 @@ public sealed class NodeLayout
     public string LocationSocket => In("location.sock");
 
     /// <summary>The file Server's Unix-domain socket.</summary>
-    internal string FilesSocket => In("files.sock");
+    internal string FilesSocket => In(FilesSocketName);
 
     /// <summary>The directory of the transaction log.</summary>
     internal string LogDirectory => In("log");
@@ -168,6 +170,9 @@ public sealed class NodeLayout
             WriteAddress(OsiAddressFile, address);
         }
     }
+
+    /// <summary>True for the address of a file Server's socket, also on another machine.</summary>
+    internal static bool IsFilesAddress(string address) => address.EndsWith(FilesSocketName, StringComparison.Ordinal);
 
     private string In(string name) => Path.Combine(Root, name);
 }

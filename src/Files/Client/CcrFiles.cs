@@ -177,6 +177,13 @@ public sealed class CcrFiles : IAsyncDisposable
         ServerPlace place = action.PlaceOf(server);
         BegunAt begun = place.Begun
             ?? throw new InvalidOperationException($"'{server}' did not begin a branch of {action.Id}.");
+        if (!begun.Addresses.Any(NodeLayout.IsFilesAddress))
+        {
+            throw FileCall.Failed(action, new Refusal(
+                RefusalCode.Resource,
+                $"'{server}' is not a file Server. That of its node is usually '{place.Node}.files'."));
+        }
+
         FileCall call = new(action, server, begun.Incarnation, path, cancellation);
         try
         {

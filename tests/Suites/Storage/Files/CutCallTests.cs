@@ -30,7 +30,7 @@ public sealed class CutCallTests
             Kind = "files",
             Incarnation = 1,
             ManagerSocket = manager.Layout.ManagerSocket,
-            Addresses = [listener.Address],
+            Addresses = [listener.Address, "unused:files.sock"], // by this name, CcrFiles knows a file Server
         };
         await using CcrServer server = CcrServer.Start(options, new FileBranches(bench.Store, disk));
         await server.Registered.WaitAsync(WaitLimit);
