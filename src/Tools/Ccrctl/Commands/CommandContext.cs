@@ -117,10 +117,10 @@ internal sealed class CommandContext(Terminal terminal)
             : throw new CommandFailedException(
                 ExitCodes.Usage, $"'{text}' is not a transaction ID: write it as list does, for example {owner}:3.42.");
 
-    /// <summary>A command that tries a manager first warns only when that has answered.</summary>
+    /// <summary>Warns if a command goes to a node, although the variable names a store.</summary>
     private NodeLayout Announced(ParseResult parse, NodeLayout node)
     {
-        if (Targets.RuleOf(parse) is not (TargetRule.ManagerFirst or TargetRule.None)
+        if (Targets.RuleOf(parse) != TargetRule.None
             && parse.GetValue(Data) is not [_, ..] && Terminal.Variable(Store.StoreOptions.Variable) is [_, ..])
         {
             Warn(Targets.Warning(parse, $"the node in {node.Root}"));

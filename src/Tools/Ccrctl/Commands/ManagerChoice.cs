@@ -31,25 +31,10 @@ internal sealed class ManagerChoice : IAsyncDisposable
         CommandContext context, StoreOptions options, ParseResult parse, CancellationToken cancel)
     {
         ManagerChoice choice = new();
-        StoreRequest? request = options.Of(parse);
-        try
+        if (options.Of(parse) is not { } request)
         {
-            if (request is null
-                || (request is { IsFromVariable: true, Slot: null }
-                    && Targets.RuleOf(parse) == TargetRule.ManagerFirst))
-            {
-                choice._local = await context.ConnectAsync(parse, cancel);
-                if (request is not null)
-                {
-                    context.Terminal.Error.WriteLine(Targets.Warning(parse, $"the local manager {choice.Node}"));
-                }
-
-                return choice;
-            }
-        }
-        catch (CommandFailedException) when (request is not null)
-        {
-            // The store is next.
+            choice._local = await context.ConnectAsync(parse, cancel);
+            return choice;
         }
 
         choice._store = await request.ConnectAsync(cancel);
@@ -119,6 +104,13 @@ internal sealed class ManagerChoice : IAsyncDisposable
         ? Slots.SelectMany(slot => slot.Unfinished).Any(one => one.Action.Equals(action) && one.Superior is not null)
         : (await LookAsync(action, cancel))?.Any(one => one is { Superior: not null, Outcome: Outcome.InDoubt })
             ?? true;
+
+    /// <summary>True if a participant has returned with a branch whose damage was forgotten (SEM-4).</summary>
+    public async Task<bool> HasReturnedAsync(AtomicActionId action, CancellationToken cancel) => _local is null
+        ? Slots.SelectMany(slot => slot.Unfinished)
+            .Any(one => one.Action.Equals(action) && one is { Damages.Count: > 0, Branches.Count: > 0 })
+        : (await LookAsync(action, cancel))
+            ?.Any(one => one is { State: WirePhrases.DamagedState, Branches.Count: > 0 }) == true;
 
     /// <summary>Returns the manager's sentence.</summary>
     public Task<string> OrderAsync(Func<long, SessionMessage> order, CancellationToken cancel) =>

@@ -30,11 +30,12 @@ internal static class RecoverCommand
         command.SetAction(async (parse, cancellation) =>
         {
             bool hasOwnOption = Array.Exists([discard, confirmation.Yes, confirmation.IKnow], parse.GetValue);
-            StoreRequest? request = parse.GetValue(id) is null ? store.Of(parse, null, hasOwnOption) : null;
-            if (request is null && (hasOwnOption || store.AreIn(parse)))
+            StoreRequest? request = store.Of(parse);
+            if (request is null ? hasOwnOption : parse.GetValue(id) is not null)
             {
-                throw new CommandFailedException(
-                    ExitCodes.Usage, $"These options need {StoreOptions.Name}, and take no transaction ID.");
+                throw new CommandFailedException(ExitCodes.Usage, request is null
+                    ? $"These options need {StoreOptions.Name}."
+                    : "A store recovers whole slots, and takes no transaction ID. For a node, pass --data.");
             }
 
             if (request is not null)

@@ -9,12 +9,6 @@ internal enum TargetRule
     /// <summary>To the store, as status does.</summary>
     Store,
 
-    /// <summary>To a local manager that answers, and else to the store. --slot selects the store.</summary>
-    ManagerFirst,
-
-    /// <summary>To a node, unless the command line has an option that only applies to a store.</summary>
-    StoreByOption,
-
     /// <summary>To a node. It cannot use a store.</summary>
     Node,
 
@@ -27,15 +21,9 @@ internal static class Targets
 {
     /// <summary>
     /// A row covers its subcommands. A command without a row follows status if it has --store, and else needs a node.
-    /// ManagerFirst and StoreByOption exist only for released scripts, so no new command gets them.
     /// </summary>
     private static readonly Dictionary<string, TargetRule> Rules = new(StringComparer.Ordinal)
     {
-        ["show"] = TargetRule.ManagerFirst,
-        ["resolve"] = TargetRule.ManagerFirst,
-        ["resolve-orphan"] = TargetRule.ManagerFirst,
-        ["forget"] = TargetRule.ManagerFirst,
-        ["recover"] = TargetRule.StoreByOption,
         ["sql"] = TargetRule.None,
         ["parked"] = TargetRule.None,
         ["decode"] = TargetRule.None,

@@ -67,14 +67,8 @@ internal sealed class StoreOptions(CommandContext context, string? meaning = nul
     /// <summary>Null when the command is meant for a node. An option wins over a variable.</summary>
     /// <param name="parse">The command line.</param>
     /// <param name="directory">A directory that it names in another way than by --data.</param>
-    /// <param name="hasOwnOption">True if it has another option that only applies to a store.</param>
-    public StoreRequest? Of(ParseResult parse, string? directory = null, bool hasOwnOption = false)
+    public StoreRequest? Of(ParseResult parse, string? directory = null)
     {
-        if (Targets.RuleOf(parse) == TargetRule.StoreByOption && !hasOwnOption && !AreIn(parse))
-        {
-            return null;
-        }
-
         string? text = parse.GetValue(_store);
         bool namesNode = !string.IsNullOrEmpty(directory ?? parse.GetValue(context.Data));
         if (text is not null && namesNode && (text != OfNode || directory is not null))

@@ -14,16 +14,19 @@ public sealed partial class TargetTests
     [Trait("Category", "Integration")]
     [InlineData("drain", true)]
     [InlineData("trace 3.1", true)]
-    [InlineData("recover", true)]
+    [InlineData("recover", false)]
+    [InlineData("recover 3.1", false)]
+    [InlineData("resolve 3.1 --commit --yes --i-know", false)]
+    [InlineData("forget 3.1 --yes --i-know", false)]
     [InlineData("databases list", true)]
     [InlineData("peer retire osaka", true)]
-    [InlineData("show 3.1", true)]
+    [InlineData("show 3.1", false)]
     [InlineData("show 3.1 --store env:CCR_STORE", false)]
     [InlineData("recover --slot shop-r1", false)]
     [InlineData("status", false)]
     [InlineData("check", false)]
     [InlineData("check --all", true)]
-    public async Task A_command_keeps_its_target_and_warns_if_that_is_not_the_store(string line, bool goesToNode)
+    public async Task A_command_goes_to_the_store_if_it_can_and_warns_otherwise(string line, bool goesToNode)
     {
         await using FakeManager manager = RefusingManager();
         _variables["CCR_DATA"] = manager.Folder;
@@ -94,8 +97,8 @@ public sealed partial class TargetTests
     public void The_manual_has_the_table_of_the_code()
     {
         string page = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "CCRCTL.md"));
-        string[] rows = [.. page.Split("## The target of a command")[1].Split('\n').Where(IsRow).Take(4)];
-        TargetRule[] rules = [TargetRule.Store, TargetRule.ManagerFirst, TargetRule.StoreByOption, TargetRule.None];
+        string[] rows = [.. page.Split("## The target of a command")[1].Split('\n').Where(IsRow).Take(2)];
+        TargetRule[] rules = [TargetRule.Store, TargetRule.None];
         RootCommand root = CommandLine.Create(new Terminal(TextWriter.Null, TextWriter.Null, TextReader.Null, false));
 
         Assert.All(Leaves(root), command =>

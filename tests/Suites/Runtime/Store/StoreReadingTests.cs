@@ -239,16 +239,16 @@ public sealed class StoreReadingTests(Servers servers, ITestOutputHelper output)
         JsonNode.Parse((await RunAsync(code, [.. arguments, "--json"])).Output)!;
 
     [Fact]
-    public async Task A_command_that_prefers_the_local_manager_to_the_stores_variable_says_so()
+    public async Task A_manual_decision_goes_to_the_store_that_list_reads_although_a_local_manager_runs()
     {
         _variables["CCR_STORE"] = (await DatabaseAsync("orders")).Text;
         using IHost node = await StartNodeAsync();
         Environment.SetEnvironmentVariable("CCR_DATA", NodeFolder);
         try
         {
-            Assert.Contains("local manager tokyo", (await RunAsync(1, ["forget", "1.1", .. Sure])).Error);
-            Assert.DoesNotContain(
-                "CCR_STORE", (await RunAsync(1, ["forget", "1.1", "--data", NodeFolder, .. Sure])).Error);
+            Assert.DoesNotContain("recorded here", (await RunAsync(1, ["forget", "tokyo:1.1", .. Sure])).Error);
+            Assert.Contains(
+                "recorded here", (await RunAsync(1, ["forget", "1.1", "--data", NodeFolder, .. Sure])).Error);
         }
         finally
         {
