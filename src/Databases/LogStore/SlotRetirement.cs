@@ -94,7 +94,7 @@ internal sealed class SlotRetirement(SqlSlotStore store, TimeProvider time)
         try
         {
             using BatchLog log = new(row.Identity, row.BatchesOf(store.Table.ReadLog(row, cancel)), null!);
-            return [.. log.Recovered.Where(one => one is not OutcomeHorizon)];
+            return [.. log.Recovered.Where(one => !one.NeedsNoWork)];
         }
         catch (InvalidDataException)
         {

@@ -122,4 +122,7 @@ internal enum Fact
 
     /// <summary>The confirm, or a damage report, named damage.</summary>
     DamageReported,
+
+    /// <summary>An operator has decided to commit it, after its damage was forgotten.</summary>
+    Resolved,
 }

@@ -119,6 +119,7 @@ public sealed partial class AtomicityChecker
         Part? above = facts.Above(node, branch);
         bool stands = above is { Commit: not null, Forgotten: false } && above.Commit.Subordinates.Any(
             s => s.Branch.Equals(branch));
+        stands |= facts.Has(Fact.Resolved, branch);
         Require(stands || above?.ByHand is { Decision: Decision.Commit }, "I4", facts,
             $"{what} of branch {branch} left {node}, and no decision to commit it is durable there");
     }

@@ -25,6 +25,9 @@ public sealed partial class AtomicityChecker
             case Forget forget:
                 DurableForget(node, forget);
                 break;
+            case OperatorNote { Forgotten: { State: ForgottenState.Commit } resolved }:
+                FactsOf(resolved.Action).Add(Fact.Resolved, resolved.Branch);
+                break;
             case OnePhaseServer onePhase:
                 _onePhase.Add((node, onePhase.Server));
                 break;

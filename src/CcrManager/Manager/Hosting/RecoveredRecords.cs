@@ -63,6 +63,7 @@ internal static class RecoveredRecords
         Heuristic heuristic => heuristic.Action,
         LogDamage damage => damage.Action,
         Forget forget => forget.Action,
+        OperatorNote note => note.Forgotten?.Action,
         _ => null,
     };
 }

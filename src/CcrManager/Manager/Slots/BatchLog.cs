@@ -104,7 +104,7 @@ internal sealed class BatchLog : IAtomicActionLog
         {
             return _commits.Count > 0 || _isOver
                 ? null
-                : [.. _live.Snapshot().Where(one => one is not OutcomeHorizon)];
+                : [.. _live.Snapshot().Where(one => !one.NeedsNoWork)];
         }
         finally
         {

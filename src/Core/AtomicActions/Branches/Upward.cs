@@ -296,7 +296,7 @@ internal sealed class Upward : NodeBranch
         Tell(cell.Action, apdu);
         if (IsToRecover && happening == SubordinateEvent.RecoverRcRetryLater)
         {
-            Note = "The superior said: retry later.";
+            Note = $"The superior said: retry later. Run 'ccrctl show {Action}' at {Node}.";
             RetryLater(answered: true);
         }
     }

@@ -363,6 +363,7 @@ internal sealed class Coordinator : IDeadlineOwner
     {
         Phase = outcome == Outcome.RolledBack ? ActionPhase.RollingBack : ActionPhase.Committing;
         Why ??= why;
+        _lane.TraceReason(Action, outcome == Outcome.RolledBack ? Why : null);
         _end.DecidedAlone(outcome, branch);
         Retire();
     }
@@ -460,6 +461,7 @@ internal sealed class Coordinator : IDeadlineOwner
     private void StartRollback(Refusal why)
     {
         Why = why;
+        _lane.TraceReason(Action, why);
         Phase = ActionPhase.RollingBack;
         _lane.Deadlines.Clear(this, DeadlineKind.Action);
         _lane.Deadlines.Clear(this, DeadlineKind.Vote);

@@ -119,8 +119,10 @@ internal sealed class DamageHandler(Lane lane)
         Case[] cases = [.. _cases.Where(c => c.Record.Action.Equals(command.Action))];
         if (cases.Length == 0)
         {
-            lane.Refuse(session, command.Reference, RefusalCode.UnknownAction,
-                $"{command.Action} has no damage recorded here.");
+            lane.Refuse(session, command.Reference, lane.Forgotten.Returned.Select(one => one.Commit)
+                .FirstOrDefault(one => one.Action.Equals(command.Action)) is { } waiting
+                    ? new Refusal(RefusalCode.WrongState, waiting.Damage.Text)
+                    : new Refusal(RefusalCode.UnknownAction, $"{command.Action} has no damage recorded here."));
             return;
         }
 
@@ -135,6 +137,7 @@ internal sealed class DamageHandler(Lane lane)
                 _forgotten.Add((command.Action, damage.Node, damage.Branch));
             }
 
+            lane.Forgotten.Keep(one.Record, command.Operator);
             forgotten = lane.Append(new Forget(command.Action, one.Record.Branch, one.Record.Outcome), forced: true);
             if (one.Record is { Branch: null, Outcome: Outcome.Committed })
             {

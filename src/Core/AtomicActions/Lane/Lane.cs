@@ -30,6 +30,7 @@ internal sealed class Lane
         Known = new KnownActions(this);
         Ended = new EndedActions(this);
         Damages = new DamageHandler(this);
+        Forgotten = new ForgottenCommits(this);
         Recovery = new LaneRecovery(this);
         Clients = new ClientRequests(this);
         Servers = new LocalServers(this);
@@ -98,6 +99,8 @@ internal sealed class Lane
     internal Leases Leases { get; } = new();
 
     internal DamageHandler Damages { get; }
+
+    internal ForgottenCommits Forgotten { get; }
 
     internal LaneRecovery Recovery { get; }
 
@@ -220,6 +223,15 @@ internal sealed class Lane
         if (Options.Trace)
         {
             Emit(new Traced(action, from, to, what, after));
+        }
+    }
+
+    /// <summary>Records why a transaction is rolled back.</summary>
+    internal void TraceReason(AtomicActionId action, Refusal? why)
+    {
+        if (Options.Trace && why is not null)
+        {
+            Trace(action, SelfLabel, SelfLabel, TraceEvent.ReasonPrefix + why.Text);
         }
     }
 

@@ -91,6 +91,9 @@ internal sealed class LaneRecovery(Lane lane)
                 }
 
                 return null;
+            case OperatorNote { Forgotten: not null } note:
+                lane.Forgotten.Put(note);
+                return null;
             case OnePhaseServer onePhase:
                 lane.Known.MayBeKnownTo(onePhase.Server);
                 return null;

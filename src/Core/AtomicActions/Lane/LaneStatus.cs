@@ -7,8 +7,8 @@ namespace Ccr.AtomicActions;
 internal sealed class LaneStatus(Lane lane)
 {
     /// <summary>How many live branches are in doubt, damaged or set aside.</summary>
-    internal int HeldCount =>
-        lane.Actions.All.Count(c => c.InDoubt) + lane.Damages.All.Count() + lane.Known.Held.Count;
+    internal int HeldCount => lane.Actions.All.Count(c => c.InDoubt) + lane.Damages.All.Count()
+        + lane.Forgotten.Returned.Count() + lane.Known.Held.Count;
 
     /// <summary>How many are live, and neither in doubt nor damaged: they end by themselves.</summary>
     internal int UnfinishedCount => lane.Actions.All.Count(c => !c.InDoubt && c.Damages.Count == 0
@@ -19,7 +19,7 @@ internal sealed class LaneStatus(Lane lane)
     {
         Coordinator[] live = [.. (one is null ? lane.Actions.All : lane.Actions.Of(one))
             .Where(c => !held || c.InDoubt || c.Damages.Count > 0)];
-        ActionStatus[] others = [.. Damaged(one), .. Aside(one), .. KeptFor(one)];
+        ActionStatus[] others = [.. Damaged(one), .. Returned(one), .. Aside(one), .. KeptFor(one)];
         total = live.Length + others.Length;
         return
         [
@@ -46,6 +46,17 @@ internal sealed class LaneStatus(Lane lane)
             k.Record.Superior is null ? "Recorded here, where the transaction began."
                 : k.Record.Reported ? "Reported to the superior."
                 : "Not reported yet."));
+
+    /// <summary>Only such a damaged transaction still has a branch.</summary>
+    private IEnumerable<ActionStatus> Returned(AtomicActionId? one) =>
+        from waiting in lane.Forgotten.Returned
+        let commit = waiting.Commit
+        where one is null || commit.Action.Equals(one)
+        let to = commit.Server is null ? WirePhrases.NodeLabel + commit.Node.Value : LocalBranch.LabelOf(commit.Server)
+        select new ActionStatus(
+            commit.Action, null, null, WirePhrases.DamagedState, lane.NowMs - waiting.SinceMs, Outcome.Committed,
+            [new BranchStatus(commit.Branch, to, nameof(LocalState.Ready))], [commit.Damage],
+            $"{commit.Participant} holds its locks until an operator resolves the transaction here.");
 
     private IEnumerable<ActionStatus> Aside(AtomicActionId? one) => lane.Known.Held
         .Where(a => one is null || a.Equals(one))

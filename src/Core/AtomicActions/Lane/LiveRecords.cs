@@ -15,6 +15,7 @@ internal sealed class LiveRecords
 {
     private readonly Dictionary<Key, Entry> _entries = [];
     private readonly Dictionary<string, Held> _onePhaseServers = new(StringComparer.Ordinal);
+    private readonly Dictionary<Key, Held> _forgotten = [];
     private readonly List<LogContent> _parts = [];
     private Held? _horizon;
     private int _partsSeen;
@@ -66,6 +67,7 @@ internal sealed class LiveRecords
     {
         List<Held> held = new(Count);
         held.AddRange(_onePhaseServers.Values);
+        held.AddRange(_forgotten.Values);
         AddTo(held, _horizon);
         foreach (Entry entry in _entries.Values)
         {
@@ -109,8 +111,12 @@ internal sealed class LiveRecords
             case OutcomeHorizon horizon:
                 _horizon = IsHigher(horizon, _horizon) ? Counted(content, octets, _horizon) : _horizon;
                 break;
+            case OperatorNote { Forgotten: { } commit }:
+                Key key = new(commit.Action, commit.Branch);
+                _forgotten[key] = Counted(content, octets, _forgotten.GetValueOrDefault(key));
+                break;
             default:
-                break; // an operator's note, or a record of a later version: nothing to be live
+                break; // another note of an operator, or a record of a later version: nothing to be live
         }
     }
 
@@ -198,6 +204,7 @@ internal sealed class LiveRecords
     {
         _entries.Clear();
         _onePhaseServers.Clear();
+        _forgotten.Clear();
         _horizon = null;
         Count = 0;
         Octets = 0;

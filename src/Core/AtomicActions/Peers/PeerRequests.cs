@@ -125,16 +125,27 @@ internal sealed class PeerRequests(Lane lane)
         {
             known.RecoverReady(association);
         }
-        else if (lane.Damages.IsHazardOfCommit(action, branch))
-        {
-            // A node that was declared gone is back. "Unknown" would roll its part of a commit back.
-            association.Send(action, Answer(recover, action, branch, RecoveryState.RetryLater));
-        }
         else
         {
-            // The log has been read completely (Restarted is the first input), so no record means rolled back.
-            association.Send(action, Answer(recover, action, branch, RecoveryState.Unknown), lane.ForcedPosition);
+            association.Send(action, DecisionOf(recover, action, branch), lane.ForcedPosition);
         }
+    }
+
+    /// <summary>The answer for a branch that is not live. Its node may have been declared gone.</summary>
+    private Apdu DecisionOf(RecoverRi to, AtomicActionId action, BranchId branch)
+    {
+        ForgottenState? state = lane.Forgotten.Ask(action, branch, server: null);
+        if (state == ForgottenState.Commit || (state is null && lane.Damages.IsHazardOfCommit(action, branch)))
+        {
+            // The node asks again if this is lost, so its confirmation is not awaited.
+            return new RecoverRi(
+                PartyName.Of(action.Owner), to.ActionSuffix, PartyName.Of(branch.Initiator), to.BranchSuffix,
+                RecoveryState.Commit);
+        }
+
+        // The log has been read completely (Restarted is the first input), so no record means rolled back.
+        return Answer(
+            to, action, branch, state == ForgottenState.Returned ? RecoveryState.RetryLater : RecoveryState.Unknown);
     }
 
     private (AtomicActionId Action, BranchId Branch) NamesOf(Association association, RecoverRi recover)

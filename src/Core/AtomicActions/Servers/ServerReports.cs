@@ -49,6 +49,17 @@ internal sealed class ServerReports(Lane lane)
         }
     }
 
+    /// <summary>Passes on an operator's decision for the branch of a forgotten commit, if there is one.</summary>
+    internal void End(LocalServer server, AtomicActionId action, BranchId branch, ForgottenState state)
+    {
+        if (state is ForgottenState.Commit or ForgottenState.Rollback)
+        {
+            Order(server, state == ForgottenState.Commit
+                ? new Commit(server.Server, action, branch, null)
+                : new RollbackBranch(server.Server, action, branch));
+        }
+    }
+
     /// <summary>Branches that the Server began in another session, and does not know any more.</summary>
     private void TellMissing(LocalServer server, HashSet<(AtomicActionId, BranchId)> named)
     {
@@ -63,7 +74,15 @@ internal sealed class ServerReports(Lane lane)
     private void Take(LocalServer server, FoundBranch found)
     {
         LocalBranch? branch = lane.Actions.FindLocal(found.Action, found.Branch);
-        switch (ReportTable.Take(SituationOf(found.Action, found.Branch, branch), ReportOf(server, found)).Answer)
+        Report report = ReportOf(server, found);
+        if (report is Report.Ready or Report.Scanned && !lane.Known.IsHeld(found.Action)
+            && lane.Forgotten.Ask(found.Action, found.Branch, server.Server) is { } state)
+        {
+            End(server, found.Action, found.Branch, state);
+            return;
+        }
+
+        switch (ReportTable.Take(SituationOf(found.Action, found.Branch, branch), report).Answer)
         {
             case ReportAnswer.NotMine:
                 Order(server, new NotMine(server.Server, found.Action, found.Branch));

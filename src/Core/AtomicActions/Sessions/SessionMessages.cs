@@ -93,7 +93,7 @@ internal sealed class SessionMessages(Lane lane)
         {
             candidates[0].ByHand.Resolve(session, order);
         }
-        else
+        else if (!lane.Forgotten.TryResolve(session, order))
         {
             lane.Refuse(session, order.Reference, RefusalCode.UnknownAction, candidates.Length == 0
                 ? $"{order.Action} is not live here."

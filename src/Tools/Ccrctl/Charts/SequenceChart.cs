@@ -38,7 +38,17 @@ internal sealed class SequenceChart
     internal static string Render(IEnumerable<TraceEvent> events, int columns)
     {
         IReadOnlyList<TraceEvent> ordered = TraceOrder.Of(events);
-        if (ordered.Count == 0)
+
+        // A reason is too long for the chart. The nodes pass the first one on to each other.
+        return Chart([.. ordered.Where(one => one.Reason is null)], columns)
+            + (ordered.FirstOrDefault(one => one.Reason is not null) is { } first
+                ? $"\n{WordWrap.Of($"Rolled back at {first.Node}: {first.Reason}", columns).ReplaceLineEndings("\n")}\n"
+                : "");
+    }
+
+    private static string Chart(TraceEvent[] ordered, int columns)
+    {
+        if (ordered.Length == 0)
         {
             return "";
         }
@@ -50,7 +60,7 @@ internal sealed class SequenceChart
             ?? List(ordered, lifelines, columns);
     }
 
-    private static string List(IReadOnlyList<TraceEvent> events, Lifelines lifelines, int columns)
+    private static string List(TraceEvent[] events, Lifelines lifelines, int columns)
     {
         StringBuilder list = new($"{TimeHeader.PadLeft(TimeColumns - 3)}  event\n");
         string indent = new(' ', TimeColumns - 1);

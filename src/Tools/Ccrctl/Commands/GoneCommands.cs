@@ -38,7 +38,8 @@ internal static class GoneCommands
                 parse, context.Terminal,
                 $"You are about to declare {Printable.Of(lost)} lost for good. {manager.Identity.Node} then stops "
                 + "waiting for it. Each commit that it has not confirmed is recorded as heuristic damage, and is not "
-                + "repaired automatically.",
+                + "repaired automatically. If it returns, those commits complete, unless you have forgotten their "
+                + "damage.",
                 lost, "gone");
             string done = await manager.OrderAsync(
                 at => new DeclareGone(at, lost, isNode, Environment.UserName), cancellation);

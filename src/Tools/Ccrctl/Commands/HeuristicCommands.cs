@@ -41,7 +41,17 @@ internal static class HeuristicCommands
             AtomicActionId action = manager.ChooseFor(parse.GetRequiredValue(id));
             bool commits = parse.GetValue(commit);
             string word = commits ? "commit" : "rollback";
-            if (await manager.MayBeInDoubtAsync(action, cancellation))
+            if (await manager.HasReturnedAsync(action, cancellation))
+            {
+                confirmation.Require(
+                    parse, context.Terminal,
+                    $"{action} has committed, except at a participant that was lost and has returned. You are about "
+                    + (commits
+                        ? "to commit that part. If a repair has repeated its work, that work is then done twice."
+                        : "to roll that part back. Unless a repair has repeated its work, that work is then lost."),
+                    action.ToString(), word);
+            }
+            else if (await manager.MayBeInDoubtAsync(action, cancellation))
             {
                 confirmation.Require(
                     parse, context.Terminal,
@@ -149,9 +159,9 @@ internal static class HeuristicCommands
 
     public static Command ResetNode(CommandContext context)
     {
-        Argument<string> name = new("NAME") { Description = "the node that restarts with a new log" };
+        Argument<string> name = new("NAME") { Description = "the node that has a new log, or has returned" };
         Confirmation confirmation = new();
-        Command reset = new("reset", "Accept a known node with a new log (asks twice)") { name };
+        Command reset = new("reset", "Accept a known node with a new log, or a retired one (asks twice)") { name };
         confirmation.AddTo(reset);
         reset.SetAction(async (parse, cancellation) =>
         {
@@ -165,9 +175,10 @@ internal static class HeuristicCommands
             await using OperatorClient manager = await context.ConnectAsync(parse, cancellation);
             confirmation.Require(
                 parse, context.Terminal,
-                $"Node {manager.Identity.Node} knows {node} with another log. You are about to accept a new one. The "
-                + "decisions in the old log can then no longer be queried, and its branches stay in doubt until an "
-                + "operator resolves them.",
+                $"If {manager.Identity.Node} has retired {node}, you are about to accept it again. Its unconfirmed "
+                + "commits then complete, unless you have forgotten their damage: those wait for 'ccrctl resolve'. "
+                + $"Otherwise you are about to accept a new log of {node}. The decisions in the old log can then no "
+                + "longer be queried, and its branches stay in doubt until an operator resolves them.",
                 node.Value, "reset");
             return Report(context, parse, await manager.ResetNodeAsync(node, cancellation));
         });

@@ -46,6 +46,14 @@ internal sealed record StoredAction(
             Time = TimeOf(damage.TimeUs),
             Note = $"DAMAGE: {string.Join("; ", damage.Damages.Select(Words.Of))}",
         },
+        OperatorNote { Forgotten: { State: ForgottenState.Returned } commit } note =>
+            new(slot, commit.Action, null, null, Outcome.Committed)
+            {
+                Branches = [(commit.Branch, commit.Server ?? commit.Node.Value)],
+                Damages = [commit.Damage],
+                Time = TimeOf(note.TimeUs),
+                Note = $"DAMAGE: {Words.Of(commit.Damage)}",
+            },
         _ => null,
     };
 

@@ -1,5 +1,7 @@
+using Ccr.AtomicActions.Contract;
 using Ccr.Protocol.Apdus;
 using Ccr.Protocol.Messages;
+using Ccr.Protocol.Names;
 using Ccr.TestSupport.Core;
 
 namespace Ccr.AtomicActions.Tests;
@@ -110,7 +112,7 @@ public sealed class GoneTests
     }
 
     [Fact]
-    public void ANodeThatReturnsIsNotToldToRollACommitBack()
+    public void ANodeThatReturnsGetsTheDecision()
     {
         _cluster.Drop = (_, message) => message is Data { Apdu: CommitRi };
         FakeClient client = Close("tokyo.files", "osaka.files");
@@ -124,7 +126,51 @@ public sealed class GoneTests
         Assert.False(Tokyo.DueDeadline(out _));
         Osaka.Start();
         _cluster.Advance(Retries);
-        Assert.Single(Osaka.Servers[0].Prepared);
+        Assert.True(Assert.Single(Osaka.Servers[0].Ends).Committed);
+        Assert.Equal(0, Osaka.Lane.LiveCount);
+    }
+
+    [Theory]
+    [InlineData("tokyo.files", Decision.Commit, false)]
+    [InlineData("tokyo.files", Decision.Rollback, true)]
+    [InlineData("osaka.files", Decision.Commit, true)]
+    [InlineData("osaka.files", Decision.Rollback, false)]
+    [InlineData("osaka", Decision.Commit, true)]
+    [InlineData("osaka", Decision.Rollback, false)]
+    internal void AfterForgetABranchThatReturnsWaitsForAnOperator(string name, Decision decision, bool restarts)
+    {
+        bool isNode = name == "osaka";
+        FakeServer lost = _cluster[name.Split('.')[0]].Servers[0];
+        Node node = name == "osaka.files" ? Osaka : Tokyo;
+        lost.Silent = order => order is Commit;
+        _cluster.Drop = (_, message) => isNode && message is Data { Apdu: CommitRi };
+        Close("tokyo.files", "osaka.files");
+        (isNode ? (Action)Osaka.Crash : lost.Crash)();
+        _cluster.Advance(5_000);
+        Declare(node, name, isNode);
+        AtomicActionId action = Assert.Single(node.Lane.Describe(null, held: true)).Action;
+        Assert.IsType<Accomplished>(Order(node, new ForgetDamage(1, action, "root")));
+        Assert.Empty(node.Lane.Describe(null, held: true));
+        if (restarts)
+        {
+            Restart(node);
+        }
+
+        lost.Silent = _ => false;
+        (isNode ? (Action)Osaka.Start : lost.Start)();
+        _cluster.Advance(Retries);
+        Restart(node);
+
+        Assert.Single(lost.Prepared);
+        Assert.Contains(
+            $"{name} has returned", Assert.Single(node.Lane.Describe(null, held: true)).Damages[0].Text,
+            StringComparison.Ordinal);
+        Assert.IsType<RequestRefused>(Order(node, new ForgetDamage(1, action, "root")));
+        Assert.IsType<Accomplished>(Order(node, new Resolve(1, action, null, decision, "root")));
+        _cluster.Advance(Retries);
+        Assert.Equal(decision == Decision.Commit, Assert.Single(lost.Ends).Committed);
+        Restart(node);
+        Assert.Empty(node.Lane.Describe(null, held: true));
     }
 
     [Theory]
@@ -163,6 +209,14 @@ public sealed class GoneTests
         client.Close();
         _cluster.Run();
         return client;
+    }
+
+    private SessionMessage Order(Node node, SessionMessage order)
+    {
+        List<SessionMessage> answers = [];
+        node.Input(new SessionReceived(node.NewSession(answers.Add), order));
+        _cluster.Run();
+        return Assert.Single(answers);
     }
 
     private void Restart(Node node)

@@ -42,7 +42,7 @@ internal sealed class FinalChecks(SimWorld world)
                 continue;
             }
 
-            if (truth.DamageRecorded is { } damage)
+            if (truth is { DamageRecorded: { } damage, MayHaveHazard: false })
             {
                 throw new SimulationException($"I10: damage of {action} is recorded, and there was none: {damage}");
             }
@@ -126,7 +126,7 @@ internal sealed class FinalChecks(SimWorld world)
             foreach (LogContent record in node.Record.Live)
             {
                 // SEM-1: every outcome has been acknowledged by now.
-                bool kept = record is LogDamage or OnePhaseServer or OutcomeHorizon;
+                bool kept = record is LogDamage or OnePhaseServer or OutcomeHorizon or OperatorNote;
                 if (!kept)
                 {
                     throw new SimulationException($"V2: the log of {node.Name} still holds {record}.");

@@ -32,6 +32,9 @@ internal sealed class ActionTruth
     /// <summary>Its one Server has reported this damage of its one-phase commit.</summary>
     internal DamageKind? OnePhaseDamage { get; set; }
 
+    /// <summary>One of its participants may have been declared gone. Its branches must still agree.</summary>
+    internal bool MayHaveHazard { get; set; }
+
     /// <summary>A log says that there was damage.</summary>
     internal string? DamageRecorded { get; set; }
 

@@ -100,6 +100,9 @@ internal sealed partial class FaultDriver(SimWorld world)
             case FaultKind.OldCopy when node.LiveManager is { } copied:
                 OldCopy(node, copied, fault.LengthUs);
                 break;
+            case FaultKind.Gone:
+                Lose(node, fault, world.Clock.NowUs + fault.LengthUs);
+                break;
             default:
                 Disturb(fault, node);
                 break;

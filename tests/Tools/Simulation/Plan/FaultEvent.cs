@@ -80,6 +80,9 @@ public enum FaultKind
 
     /// <summary>A copy of a node's disk from an earlier time is started beside the node (SEM-6).</summary>
     OldCopy,
+
+    /// <summary>A participant with a prepared branch is killed and declared gone, and then returns (SEM-4).</summary>
+    Gone,
 }
 
 /// <summary>One fault of a plan.</summary>

@@ -89,6 +89,12 @@ internal sealed record TraceEvent(
     AtomicActionId Action, long TimeUs, NodeName Node, string From, string To, string What)
     : IBerValue
 {
+    /// <summary>Begins the text of an event that gives the reason of a rollback.</summary>
+    public const string ReasonPrefix = "rolled back: ";
+
+    public string? Reason =>
+        What.StartsWith(ReasonPrefix, StringComparison.Ordinal) ? What[ReasonPrefix.Length..] : null;
+
     /// <inheritdoc/>
     public void Write(BerWriter writer, int tag) => Write(writer, tag, Action, TimeUs, Node, From, To, What);
 

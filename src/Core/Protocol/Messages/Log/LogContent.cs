@@ -20,6 +20,10 @@ internal abstract record LogContent : IBerMessage, IBerValue
     public static LogContent? Decode(ReadOnlySpan<byte> frame, out BerStatus status) =>
         ChoiceDecoder.Decode(frame, ReadFields, out status);
 
+    /// <summary>True for a live record that leaves nothing to finish.</summary>
+    internal bool NeedsNoWork =>
+        this is OutcomeHorizon or OperatorNote { Forgotten.State: not ForgottenState.Returned };
+
     // One item of Checkpoint.live: a CHOICE carries its own tag.
     internal static LogContent Read(ref BerReader reader, int tag) => ReadAny(ref reader)!;
 

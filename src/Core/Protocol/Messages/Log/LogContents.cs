@@ -212,6 +212,9 @@ internal sealed record OnePhaseServer(string Server) : LogContent
 /// <summary>What an operator did, for the record.</summary>
 internal sealed record OperatorNote(long TimeUs, string Operator, string Text) : LogContent
 {
+    /// <summary>With this part, the note is live until a later one of the same branch replaces it.</summary>
+    public ForgottenCommit? Forgotten { get; init; }
+
     private protected override int Alternative => 8;
 
     private protected override void WriteFields(BerWriter writer)
@@ -219,10 +222,14 @@ internal sealed record OperatorNote(long TimeUs, string Operator, string Text) :
         writer.WriteInteger(C0, TimeUs);
         writer.WriteText(C1, Operator);
         writer.WriteClipped(C2, Text);
+        Forgotten?.Write(writer, C3);
     }
 
     internal static OperatorNote Read(ref BerReader reader) => new(
-        reader.ReadInteger(C0), reader.ReadText(C1), reader.ReadText(C2));
+        reader.ReadInteger(C0), reader.ReadText(C1), reader.ReadText(C2))
+    {
+        Forgotten = reader.NextIs(C3) ? ForgottenCommit.Read(ref reader, C3) : null,
+    };
 }
 
 /// <summary>
