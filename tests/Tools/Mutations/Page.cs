@@ -39,6 +39,6 @@ internal static class Page
     {
         Detector.Simulator or Detector.Store or Detector.Application or Detector.Services => "simulator",
         Detector.Core => "AtomicActions",
-        _ => "LogDamage",
+        _ => detector.ToString(),
     };
 }

@@ -44,4 +44,7 @@ internal enum Detector
 
     /// <summary>The tests in Storage/LogDamage.</summary>
     LogDamage,
+
+    /// <summary>The tests in Storage/Files.</summary>
+    Files,
 }
