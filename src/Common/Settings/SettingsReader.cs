@@ -69,6 +69,11 @@ internal sealed partial class SettingsReader
             node.Children.Clear();
         }
 
+        if (Is(node.Path, "Ccr:AcceptedRisks"))
+        {
+            node.JoinEntries();
+        }
+
         CheckShape(node, shape);
         if (shape.IsList && node.IsList && (Is(node.Key, "Servers") || Is(node.Key, "Begins")))
         {
@@ -242,6 +247,17 @@ internal sealed partial class SettingsReader
                 Children.Clear();
                 Array.ForEach(names, name => Child($"{Children.Count}").Value = name);
             }
+        }
+
+        /// <summary>Turns ["a", "b"] into "a,b". A single value, as of a variable, replaces the list.</summary>
+        public void JoinEntries()
+        {
+            if (string.IsNullOrEmpty(Value) && Children.Count > 0)
+            {
+                Value = string.Join(',', Children.Values.Select(entry => entry.Value ?? entry.Key).Order());
+            }
+
+            Children.Clear();
         }
 
         public Node Child(string name) => Children.TryGetValue(name, out Node? child) ? child

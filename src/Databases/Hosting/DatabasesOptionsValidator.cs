@@ -19,6 +19,7 @@ internal sealed class DatabasesOptionsValidator(IConfiguration configuration) : 
     [
         nameof(DatabasesOptions.Databases), nameof(DatabasesOptions.ScanIntervalMs),
         nameof(DatabasesOptions.BranchesExpected), nameof(DatabasesOptions.FailoversLoseNothingIn),
+        nameof(DatabasesOptions.AcceptedRisks),
         .. typeof(CcrManagerOptions).GetProperties().Select(property => property.Name),
     ];
 
@@ -98,6 +99,11 @@ internal sealed class DatabasesOptionsValidator(IConfiguration configuration) : 
         {
             yield return $"{nameof(options.ScanIntervalMs)} is {options.ScanIntervalMs}: write the milliseconds "
                 + "between two scans, or -1 to disable periodic scans.";
+        }
+
+        if (options.Risks().Complaint is { } complaint)
+        {
+            yield return complaint;
         }
 
         if (options.BranchesExpected < 1)

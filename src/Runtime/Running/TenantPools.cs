@@ -96,6 +96,7 @@ internal sealed class TenantPools : IAsyncDisposable
                 name, connection, databasesDecide: false,
                 DatabaseStore.Tagged(template.MakeSource, template.Driver, _setup.Recovery.SessionTag), _setup.Time);
             (made.IsTenant, made.Related, made.Marks) = (true, _configured, _setup.Marks);
+            made.AcceptedRisks = _setup.Recovery.AcceptedRisks;
             Attach(made);
             before?.Database.Pool.Driver.Clear();
             return _all[name] = new Entry(tenant.Definition, made);

@@ -255,7 +255,7 @@ internal sealed class CcrSetup
             name, database.Connection, Settings.DatabasesDecide ?? true,
             DatabaseStore.Tagged(named?.MakeSource, driver, Recovery.SessionTag), Time);
         (made.IsOnePhase, made.IsReadOnly) = (named is { IsOnePhase: true }, named is { IsReadOnly: true });
-        made.Marks = Marks;
+        (made.Marks, made.AcceptedRisks) = (Marks, Recovery.AcceptedRisks);
         return made;
     }
 }

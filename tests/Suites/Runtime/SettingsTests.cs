@@ -18,6 +18,9 @@ public sealed class SettingsTests(Servers servers, ITestOutputHelper output) : H
     [InlineData("remove one", "Ccr:NodeFolder=tokyo")]
     [InlineData("not a valid address for the service billing", "Ccr:Services:billing=billing:8080")]
     [InlineData("Ccr:DatabasesDecide", "Ccr:DatabasesDecide=perhaps")]
+    [InlineData("standby-never-promoted:NAME, disposable-database:NAME or etcd-without-tls", "Ccr:AcceptedRisks=all")]
+    [InlineData("entry 'disposable-database:'", "Ccr:AcceptedRisks:0=disposable-database:")]
+    [InlineData("entry 'stock'", "Ccr:AcceptedRisks:disposable-database=stock")]
     public async Task A_wrong_setting_stops_the_start_with_its_cause(string cause, params string[] settings)
     {
         Exception refused = await Assert.ThrowsAnyAsync<Exception>(() => CcrRuntime.StartAsync(
@@ -26,6 +29,21 @@ public sealed class SettingsTests(Servers servers, ITestOutputHelper output) : H
         Assert.Contains(cause, refused.Message);
         Assert.DoesNotContain("secret", refused.ToString());
         Assert.Empty(Directory.GetFileSystemEntries(Folder));
+    }
+
+    [Theory]
+    [InlineData("Ccr:AcceptedRisks=standby-never-promoted:reports, disposable-database:Stock")]
+    [InlineData("Ccr:AcceptedRisks:0=standby-never-promoted:reports", "Ccr:AcceptedRisks:1=disposable-database:stock")]
+    public void Accepted_risks_are_a_list_or_one_string(params string[] settings)
+    {
+        CcrSetup setup = new(
+            new CcrBuilder().AddMariaDb("stock", "Server=127.0.0.1"), Configuration(settings), null, "shop");
+
+        Assert.All([setup.Recovery.Risks(), setup.Databases["stock"].Risks], risks =>
+        {
+            Assert.True(risks.IsNeverPromoted("reports") && risks.IsDisposable("stock"));
+            Assert.False(risks.IsNeverPromoted("stock") || risks.IsDisposable("reports") || risks.HasEtcdWithoutTls);
+        });
     }
 
     [Theory]

@@ -11,9 +11,9 @@ namespace Ccr.CcrManager;
 internal static class ManagerSettings
 {
     private const string Databases = CcrManagerOptions.Section + ":Databases";
-    private const string DeclaredDatabases = "FailoversLoseNothingIn";
 
     private static readonly string[] NumbersOfDatabases = ["ScanIntervalMs", "BranchesExpected"];
+    private static readonly string[] Declarations = ["FailoversLoseNothingIn", "AcceptedRisks"];
 
     private static readonly SettingShape Database = SettingShape.Section()
         .With(SettingShape.Text, "Kind", "Connection", "Driver", "Path") with
@@ -25,12 +25,12 @@ internal static class ManagerSettings
     /// <summary>The section "Ccr". A manager shares it with its databases.</summary>
     public static SettingShape Shape { get; } = SettingShape.Of(typeof(CcrManagerOptions))
         .With(SettingShape.Number, NumbersOfDatabases)
-        .With(SettingShape.Text, DeclaredDatabases)
+        .With(SettingShape.Text, Declarations)
         .With(SettingShape.Map(Database, $$"""{ "NAME": {{Database.Example}} }"""), "Databases");
 
     /// <summary>True for a path that the databases read, and the manager does not.</summary>
     public static bool IsOfDatabases(string path) =>
-        NumbersOfDatabases.Append(DeclaredDatabases).Contains(path.Split(':')[^1], StringComparer.OrdinalIgnoreCase);
+        NumbersOfDatabases.Concat(Declarations).Contains(path.Split(':')[^1], StringComparer.OrdinalIgnoreCase);
 
     /// <summary>One section of a host's configuration, ready for the binder.</summary>
     /// <inheritdoc cref="ReadAll"/>

@@ -135,6 +135,20 @@ public sealed class XaDatabase
     public bool UseDriverCommands { get => field && Outcomes is null; init; } =
         AppContext.TryGetSwitch("Ccr.Resources.Xa.UseDriverCommands", out bool isOn) && isOn;
 
+    /// <summary>
+    /// The entries of the setting Ccr:AcceptedRisks, with commas between them. AddCcr sets it for its own databases.
+    /// </summary>
+    /// <exception cref="ArgumentException">An entry is unknown.</exception>
+    public string AcceptedRisks
+    {
+        get => Risks.ToString();
+        set => Risks = RiskList.Of(value).Complaint is { } complaint
+            ? throw new ArgumentException(complaint, nameof(value))
+            : RiskList.Of(value);
+    }
+
+    internal RiskList Risks { get; private set; } = RiskList.None;
+
     internal ISessionDialect Engine { get; }
 
     /// <summary>Null if its engine cannot prepare.</summary>

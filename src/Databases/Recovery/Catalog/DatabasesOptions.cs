@@ -25,6 +25,12 @@ public sealed class DatabasesOptions
     /// <summary>The databases whose failovers never lose a confirmed write. Commas separate the names.</summary>
     public string FailoversLoseNothingIn { get; set; } = "";
 
+    /// <summary>
+    /// A list of <c>standby-never-promoted:NAME</c>, <c>disposable-database:NAME</c> and <c>etcd-without-tls</c>. In
+    /// one string, commas separate the entries.
+    /// </summary>
+    public string AcceptedRisks { get; set; } = "";
+
     /// <summary>The manager's own drivers, by kind: "postgresql", "mysql".</summary>
     public Dictionary<string, DbProviderFactory> Drivers { get; } = new(StringComparer.Ordinal);
 
@@ -73,6 +79,9 @@ public sealed class DatabasesOptions
 
     internal bool IsDeclaredLossless(string name) =>
         DeclaredLossless().Contains(name, StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>Parses <see cref="AcceptedRisks"/>.</summary>
+    internal Xa.RiskList Risks() => Xa.RiskList.Of(AcceptedRisks);
 
     internal bool IsTenant(string name) => Tenants?.Has(name) == true;
 
