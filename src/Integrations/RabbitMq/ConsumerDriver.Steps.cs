@@ -11,6 +11,8 @@ internal sealed partial class ConsumerDriver
 
     private static string WhyParked(QueueDelivery delivery, Exception? error) => delivery.Tally.Verdict switch
     {
+        ParkReason.Crashes when delivery.Crashes == ConsumerNotes.IsParked =>
+            "It is a copy of a message that was parked before.",
         ParkReason.Crashes =>
             $"The process has ended {ConsumerMachine.NotedCrashesMax + 1} times while it had this message.",
         _ when error is null => "It has no message_id, which the inbox needs. Set that property, or IdOf.",
@@ -50,7 +52,8 @@ internal sealed partial class ConsumerDriver
         try
         {
             await session.OpenAsync(
-                Delivered, why => Notify(IfCurrent(session, machine => machine.Lost(why))),
+                delivery => Notify(IfCurrent(session, machine => machine.Delivered(delivery))),
+                why => Notify(IfCurrent(session, machine => machine.Lost(why))),
                 alarm => Notify(IfCurrent(session, machine => machine.Alarmed(alarm))), _stopping.Token)
                 .ConfigureAwait(false);
 
@@ -61,16 +64,6 @@ internal sealed partial class ConsumerDriver
         catch (Exception e)
         {
             return Report(IfCurrent(session, machine => machine.Lost(BrokerConnection.Describe(e))), e);
-        }
-
-        void Delivered(QueueDelivery delivery)
-        {
-            if (delivery.Copies.IsFromStream && !Interlocked.Exchange(ref _hasSeenStream, true))
-            {
-                ConsumerLog.QueueIsStream(Logger, _options.Queue);
-            }
-
-            Notify(IfCurrent(session, machine => machine.Delivered(delivery)));
         }
     }
 
@@ -126,7 +119,7 @@ internal sealed partial class ConsumerDriver
     private async Task<ConsumerStep?> CountCrashesAsync(QueueDelivery delivery)
     {
         int crashes = await _run.Notes.CountCrashesAsync(delivery.Id, _aborting.Token).ConfigureAwait(false);
-        if (crashes > 0 && !delivery.IsCopied) // the copy reports its crashes
+        if (crashes is > 0 and not ConsumerNotes.IsParked && !delivery.IsCopied) // the copy reports its crashes
         {
             ConsumerLog.MessageCrashed(Logger, Printable.Of(delivery.Id), _options.Queue, crashes);
         }
@@ -136,6 +129,8 @@ internal sealed partial class ConsumerDriver
 
     private async Task<ConsumerStep?> RunAsync(QueueDelivery delivery)
     {
+        await (delivery.Copies.IsRequeued ? _run.Notes.ForgetCrashesAsync(delivery.Id) : Task.CompletedTask)
+            .ConfigureAwait(false);
         AttemptResult result;
         using (Activity? span = AmqpMessages.StartHandling(_options.Queue, delivery.Message.Headers))
         {
@@ -227,6 +222,12 @@ internal sealed partial class ConsumerDriver
         await (delivery.Crashes > 0 || delivery.Tally.Verdict == ParkReason.Crashes
             ? _run.Notes.ForgetCrashesAsync(delivery.Id)
             : Task.CompletedTask).ConfigureAwait(false);
+
+        // Only an ordered consumer handles a message whose copy stays in the queue. A full frame cannot show that it
+        // was requeued, so it would be parked again.
+        await (_options.Concurrency == 1 && delivery is { Copies.MayHaveCopy: true, IsFull: false, Id: not "" }
+            ? _run.Notes.NoteParkedAsync(delivery.Id)
+            : Task.CompletedTask).ConfigureAwait(false);
         return Report(machine => machine.Parked(delivery), null);
     }
 
@@ -235,7 +236,7 @@ internal sealed partial class ConsumerDriver
         using CancellationTokenSource timeout = new(BrokerTimeout);
         Task copy = delivery.CopyAsync(_options.Queue, delivery.Copies.Renewed(), timeout.Token);
         await copy.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (copy.IsCompletedSuccessfully)
+        if (copy.IsCompletedSuccessfully && delivery.Copies.Returns > 1) // each crash or outage causes one return
         {
             ConsumerLog.MessageCopied(Logger, Printable.Of(delivery.Id), _options.Queue, delivery.Copies.Returns);
         }

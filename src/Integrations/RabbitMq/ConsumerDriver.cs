@@ -27,7 +27,6 @@ internal sealed partial class ConsumerDriver : IConsumerSource
     private volatile QueueSession? _session;
     private long _wakeAtMs = long.MaxValue;
     private long? _waitingSinceMs;
-    private bool _hasSeenStream;
 
     /// <summary>The last count of the error queue. Its messages stay a problem while they cannot be counted.</summary>
     private volatile uint _parked;

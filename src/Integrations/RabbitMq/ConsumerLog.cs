@@ -52,12 +52,4 @@ internal static partial class ConsumerLog
         1617, LogLevel.Information,
         "The message {MessageId} of the queue {Queue} is dropped, because one with that ID has been handled.")]
     public static partial void DuplicateDropped(ILogger logger, string messageId, string queue);
-
-    /// <summary>A consumer's queue is a stream.</summary>
-    /// <remarks>Use a quorum queue. Do not ignore it.</remarks>
-    [LoggerMessage(
-        1618, LogLevel.Warning,
-        "The queue {Queue} is a stream. The consumer skips all messages that arrive while it is not subscribed, as "
-        + "during a restart or an outage. Use a quorum queue.")]
-    public static partial void QueueIsStream(ILogger logger, string queue);
 }

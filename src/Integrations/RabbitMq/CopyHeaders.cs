@@ -12,21 +12,31 @@ internal static class CopyHeaders
     /// <summary>The class, the weight and the body's size precede the properties in their frame.</summary>
     private const int PrefixBytes = 12;
 
+    /// <summary>At least the size of <see cref="EarlierReturns"/>, with the table and the delivery mode.</summary>
+    private const int MarkBytes = 32;
+
     /// <summary>
     /// What the publisher has not written, the least useful first. The client adds its sequence number to each tracked
     /// publish, and the broker adds the history of a dead letter without checking the size.
     /// </summary>
     private static readonly string[][] Expendable =
     [
-        [Constants.PublishSequenceNumberHeader], [Error], [EarlierReturns], [Exchange, RoutingKey], [Queue],
+        [Constants.PublishSequenceNumberHeader], [Error], [Exchange, RoutingKey], [Queue],
         [
             "x-death", "x-first-death-exchange", "x-first-death-queue", "x-first-death-reason", "x-last-death-exchange",
             "x-last-death-queue", "x-last-death-reason",
         ],
+        [EarlierReturns],
     ];
 
     /// <summary>The payload of the properties' frame. RabbitMQ accepts one as large as the whole frame.</summary>
     public static long BytesOf(IAmqpHeader properties) => PrefixBytes + properties.GetRequiredBufferSize();
+
+    /// <summary>
+    /// True if the frame has no room for <see cref="EarlierReturns"/>, so that a copy looks like a first delivery.
+    /// </summary>
+    public static bool IsFull(IReadOnlyBasicProperties properties, long frameMax) =>
+        BytesOf(new BasicProperties(properties)) + MarkBytes > frameMax;
 
     /// <summary>Shortens a copy's properties until they fit into a frame.</summary>
     /// <exception cref="IOException">The message's own properties are too large.</exception>

@@ -12,7 +12,7 @@ internal sealed class MessageCopies(
     /// The lowest delivery limit that is safe. A closed channel returns its messages to the queue, and a quorum queue
     /// drops a message whose returns exceed the limit. AMQP does not expose the limit.
     /// </summary>
-    public const int DeliveryLimitMin = 2;
+    public const int DeliveryLimitMin = 1;
 
     /// <summary>
     /// The broker's delivery limit applies to x-delivery-count. RabbitMQ 4.3 adds x-acquired-count, which counts all
@@ -34,11 +34,14 @@ internal sealed class MessageCopies(
     /// <summary>True if the message or its original was delivered before.</summary>
     public bool IsRedelivered => isRedelivered || NumberOf(CopyHeaders.EarlierReturns) > 0;
 
+    /// <summary>True at the first delivery of a message that was parked before.</summary>
+    public bool IsRequeued => HasRoute && !IsRedelivered;
+
+    /// <summary>True if a copy was made after a return, of this message or of its original.</summary>
+    public bool MayHaveCopy => NeedsCopy || NumberOf(CopyHeaders.EarlierReturns) > 0;
+
     /// <summary>True if the broker may drop the message at its next return.</summary>
     public bool NeedsCopy => Returns >= DeliveryLimitMin;
-
-    /// <summary>True if the message has the header that a stream adds to its deliveries.</summary>
-    public bool IsFromStream => ValueOf(StreamOffset) is not null;
 
     /// <summary>
     /// The queue from which the message was parked. Null if release 0.4.0 has parked it, which did not record the

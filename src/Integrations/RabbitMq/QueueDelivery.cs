@@ -14,9 +14,14 @@ internal sealed record DeliverySource(
 /// <summary>A delivered message that is not yet acknowledged.</summary>
 internal sealed class QueueDelivery : HeldMessage
 {
-    private QueueDelivery(ReceivedMessage message, MessageCopies copies)
-        : base(message.Id) =>
-        (Message, Copies, IsRedelivered, NeedsCopy) = (message, copies, copies.IsRedelivered, copies.NeedsCopy);
+    private QueueDelivery(ReceivedMessage message, MessageCopies copies, bool isFull)
+        : base(message.Id)
+    {
+        (Message, Copies, IsFull) = (message, copies, isFull);
+
+        // Otherwise the copies of a message that crashes the process would get no note, and would never be parked.
+        (IsRedelivered, NeedsCopy) = (copies.IsRedelivered || isFull, copies.NeedsCopy);
+    }
 
     public required DeliverySource Source { get; init; }
 
@@ -26,6 +31,9 @@ internal sealed class QueueDelivery : HeldMessage
     public ReceivedMessage Message { get; }
 
     public MessageCopies Copies { get; }
+
+    /// <inheritdoc cref="CopyHeaders.IsFull"/>
+    public bool IsFull { get; }
 
     /// <summary>The exception that the option IdOf has thrown, or null.</summary>
     public Exception? IdError { get; private init; }
@@ -51,7 +59,8 @@ internal sealed class QueueDelivery : HeldMessage
             (message, error) = (message with { Id = "" }, e);
         }
 
-        return new(message, copies) { Source = source, Tag = got.DeliveryTag, IdError = error };
+        bool isFull = CopyHeaders.IsFull(got.BasicProperties, source.Connection.FrameMax);
+        return new(message, copies, isFull) { Source = source, Tag = got.DeliveryTag, IdError = error };
     }
 
     public ValueTask AcknowledgeAsync() => Source.Channel.BasicAckAsync(Tag, multiple: false, CancellationToken.None);

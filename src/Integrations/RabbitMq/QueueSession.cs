@@ -1,18 +1,30 @@
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
+using RabbitMQ.Client.Exceptions;
 
 namespace Ccr.Messaging;
 
 /// <summary>One channel that consumes a queue, and the connection for its copies. It never rejects a message.</summary>
 internal sealed class QueueSession(RabbitMqConsumerOptions options) : IAsyncDisposable
 {
+    private const string StreamRefusal = "The queue is a stream, and the consumer would skip all messages that arrive "
+        + "while it is not subscribed. Bind a quorum queue, and consume that.";
+
+    /// <summary>The numbers of the method basic.consume.</summary>
+    private const int BasicClass = 60, ConsumeMethod = 20;
+
+    /// <summary>
+    /// AMQP does not show a queue's type. But a stream rejects a consumer's priority, and for all other queues 0 is the
+    /// default.
+    /// </summary>
+    private static readonly Dictionary<string, object?> NotForStreams = new() { ["x-priority"] = 0 };
+
     private readonly CancellationTokenSource _closing = new();
     private Task _opening = Task.CompletedTask;
     private BrokerLink? _publishing;
     private IChannel? _channel;
     private Func<Subscription>? _newSubscription;
     private Subscription? _current;
-    private volatile bool _isStream;
 
     /// <summary>The connection. Null until it is open.</summary>
     public BrokerConnection? Connection { get; private set; }
@@ -30,17 +42,21 @@ internal sealed class QueueSession(RabbitMqConsumerOptions options) : IAsyncDisp
     }
 
     /// <summary>
-    /// Subscribes, and then cancels the previous subscription. In the other order an auto-delete queue would vanish. A
-    /// stream keeps its subscription, because a new one would skip its backlog.
+    /// Subscribes, and then cancels the previous subscription. In the other order an auto-delete queue would vanish.
     /// </summary>
     public async Task SubscribeAsync(CancellationToken cancel)
     {
-        if (!_isStream || _current is null)
+        (Subscription? previous, _current) = (_current, _newSubscription!());
+        try
         {
-            (Subscription? previous, _current) = (_current, _newSubscription!());
             await _current.BeginAsync(options.Queue, cancel).ConfigureAwait(false);
-            await (previous?.CancelAsync(cancel) ?? Task.CompletedTask).ConfigureAwait(false);
         }
+        catch (OperationInterruptedException e) when (IsOfStream(e.ShutdownReason))
+        {
+            throw new IOException(StreamRefusal, e);
+        }
+
+        await (previous?.CancelAsync(cancel) ?? Task.CompletedTask).ConfigureAwait(false);
     }
 
     /// <summary>Returns after the last delivery. The delivered messages can still be acknowledged.</summary>
@@ -60,6 +76,9 @@ internal sealed class QueueSession(RabbitMqConsumerOptions options) : IAsyncDisp
         await Task.WhenAll(Connection?.DisposeAsync().AsTask() ?? Task.CompletedTask, publishing).ConfigureAwait(false);
     }
 
+    private static bool IsOfStream(ShutdownEventArgs? reason) =>
+        reason is { ReplyCode: Constants.PreconditionFailed, ClassId: BasicClass, MethodId: ConsumeMethod };
+
     private async Task ConnectAsync(Action<QueueDelivery> delivered, Action<string> ended, CancellationToken cancel)
     {
         Connection = await BrokerConnection.OpenAsync(options.Factory, $"Ccr consumer of {options.Queue}", cancel)
@@ -74,9 +93,7 @@ internal sealed class QueueSession(RabbitMqConsumerOptions options) : IAsyncDisp
 
         Task ReceiveAsync(object sender, BasicDeliverEventArgs got)
         {
-            QueueDelivery delivery = QueueDelivery.Of(source, got, options.IdOf);
-            _isStream = delivery.Copies.IsFromStream;
-            delivered(delivery);
+            delivered(QueueDelivery.Of(source, got, options.IdOf));
             return Task.CompletedTask;
         }
 
@@ -84,6 +101,7 @@ internal sealed class QueueSession(RabbitMqConsumerOptions options) : IAsyncDisp
         {
             ended(reason is null
                 ? "RabbitMQ has cancelled the subscription. The queue may be gone, or the consumer timeout has passed."
+                : IsOfStream(reason) ? StreamRefusal
                 : $"The channel to RabbitMQ was closed: {reason.ReplyText}.");
             return Task.CompletedTask;
         }
@@ -106,7 +124,9 @@ internal sealed class QueueSession(RabbitMqConsumerOptions options) : IAsyncDisp
                 _ended.TrySetResult();
                 return _isCancelled ? Task.CompletedTask : lost(channel.CloseReason);
             };
-            _tag = await channel.BasicConsumeAsync(queue, autoAck: false, consumer, cancel).ConfigureAwait(false);
+            _tag = await channel.BasicConsumeAsync(
+                queue, autoAck: false, "", noLocal: false, exclusive: false, NotForStreams, consumer, cancel)
+                .ConfigureAwait(false);
         }
 
         public async Task CancelAsync(CancellationToken cancel)

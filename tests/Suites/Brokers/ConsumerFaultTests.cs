@@ -126,7 +126,7 @@ public sealed class ConsumerFaultTests(SharedBroker shared) : ConsumerShop(share
 
     [Theory]
     [InlineData("quorum", null)]
-    [InlineData("quorum", 2)]
+    [InlineData("quorum", 1)]
     [InlineData("classic", null)]
     public async Task A_message_that_ends_the_process_is_parked_alone_after_five_crashes(string type, int? limit)
     {

@@ -1,4 +1,5 @@
 using Ccr.Messaging;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RabbitMQ.Client;
 
 namespace Ccr.Brokers.Tests;
@@ -8,14 +9,14 @@ namespace Ccr.Brokers.Tests;
 [Trait("Category", "Long")]
 public sealed class DeliveryLimitTests(SharedBroker shared) : ConsumerShop(shared)
 {
-    private const int Copied = 1614, Stream = 1618;
+    private const int Copied = 1614;
 
     [Theory]
     [InlineData(1)]
     [InlineData(4)]
     public async Task Clean_stops_return_no_message(int concurrency)
     {
-        await LimitAsync(2);
+        await LimitAsync(1);
         await PublishAsync(Ids(30));
         for (int start = 0; start < 4; start++)
         {
@@ -49,7 +50,7 @@ public sealed class DeliveryLimitTests(SharedBroker shared) : ConsumerShop(share
     [InlineData(4)]
     public async Task Stops_at_any_moment_lose_nothing_and_keep_the_order(int concurrency)
     {
-        await LimitAsync(2);
+        await LimitAsync(1);
         await PublishAsync(Ids(200));
         for (int start = 0; start < 12; start++)
         {
@@ -69,6 +70,7 @@ public sealed class DeliveryLimitTests(SharedBroker shared) : ConsumerShop(share
     }
 
     [Theory]
+    [InlineData(1, "2 3 1")]
     [InlineData(2, "2 3 1")]
     [InlineData(20, "1 2 3")]
     public async Task A_message_that_keeps_returning_holds_its_place_until_the_broker_drops_it(int limit, string order)
@@ -77,17 +79,10 @@ public sealed class DeliveryLimitTests(SharedBroker shared) : ConsumerShop(share
         await PublishAsync(Ids(3));
         for (int start = 0; start < 3; start++)
         {
-            TaskCompletionSource entered = new(TaskCreationOptions.RunContinuationsAsynchronously);
-            RabbitMqConsumer consumer = await ConsumeAsync(handle: (_, cancel) =>
-            {
-                entered.TrySetResult();
-                return new TaskCompletionSource().Task.WaitAsync(cancel);
-            });
-            await entered.Task;
-            await consumer.StopAsync(new CancellationToken(canceled: true));
+            await ReturnAsync();
         }
 
-        Assert.Equal(["1"], Seen.Values(Copied, "MessageId"));
+        Assert.Equal(limit == 1 ? [] : ["1"], Seen.Values(Copied, "MessageId"));
         await ConsumeAsync();
 
         await UntilSoldAsync(3);
@@ -95,16 +90,51 @@ public sealed class DeliveryLimitTests(SharedBroker shared) : ConsumerShop(share
     }
 
     [Fact]
-    public async Task A_stream_gets_one_warning()
+    public async Task The_copy_of_a_parked_message_runs_nowhere_until_that_is_requeued()
+    {
+        RabbitMqConsumerOptions options = new(Broker.Address, Queue) { AttemptsMax = 1 };
+        await PublishAsync(Ids(2));
+        await ReturnAsync();
+        TaskCompletionSource second = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        RabbitMqConsumer first = await ConsumeAsync(options, (message, cancel) =>
+            message.Id == "2" && second.TrySetResult()
+                ? new TaskCompletionSource().Task.WaitAsync(cancel)
+                : throw new FormatException());
+        await second.Task;
+        await first.StopAsync(new CancellationToken(canceled: true));
+
+        await ConsumeAsync(options);
+        await UntilAsync(async () => (await LookAtAsync(ErrorQueue)).MessageCount == 2 && await SoldAsync() == "2");
+
+        await RabbitMqConsumer.RequeueParkedAsync(options);
+        await UntilSoldAsync(2);
+    }
+
+    [Fact]
+    public async Task A_stream_is_refused_before_its_first_message()
     {
         await ReplaceQueueAsync(Queue, new() { ["x-queue-type"] = "stream" });
         RabbitMqConsumer consumer = await ConsumeAsync();
-        await UntilAsync(async () => (await consumer.CheckHealthAsync(new())).Description is null);
 
+        await UntilAsync(async () => await consumer.CheckHealthAsync(new())
+            is { Status: HealthStatus.Degraded, Description: { } why } && why.Contains("is a stream"));
+
+        await ReplaceQueueAsync(Queue, new() { ["x-queue-type"] = "classic" });
         await PublishAsync(Ids(3));
-
         await UntilSoldAsync(3);
-        Assert.Equal([Queue], Seen.Values(Stream, "Queue"));
+    }
+
+    /// <summary>Takes the first message, and lets it go back to the queue.</summary>
+    private async Task ReturnAsync()
+    {
+        TaskCompletionSource entered = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        RabbitMqConsumer consumer = await ConsumeAsync(handle: (_, cancel) =>
+        {
+            entered.TrySetResult();
+            return new TaskCompletionSource().Task.WaitAsync(cancel);
+        });
+        await entered.Task;
+        await consumer.StopAsync(new CancellationToken(canceled: true));
     }
 
     private Task LimitAsync(int limit) =>

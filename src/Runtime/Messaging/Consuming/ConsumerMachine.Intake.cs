@@ -41,6 +41,9 @@ internal sealed partial class ConsumerMachine
         && (_copying is not null
             || _waiting.Concat(_parking).Concat(_busy.Values).Any(one => !one.IsReturned && !IsStalled(one)));
 
+    /// <summary>True if a return could lose a message. An outage does not close the channel then.</summary>
+    private bool HoldsOnlyCopy => _waiting.Concat(_parking).Any(one => one.NeedsCopy || one.LacksCopy);
+
     public void Unsubscribed() => _intake = IsSubscribed ? Intake.Ended : _intake;
 
     /// <summary>The message was acknowledged, or its channel is closed.</summary>
@@ -62,7 +65,7 @@ internal sealed partial class ConsumerMachine
     private void AdvanceSubscription()
     {
         _quietAtMs ??= _nowMs + QuietMs;
-        bool isLeaving = _isStopping || (_whyDown is not null && IsDue(_downSinceMs + HoldMs));
+        bool isLeaving = _isStopping || (_whyDown is not null && IsDue(_downSinceMs + HoldMs) && !HoldsOnlyCopy);
 
         // Each acknowledgement causes another delivery, so none is sent just before a cancellation.
         if (_intake == Intake.Ended || (_intake == Intake.Open && !isLeaving))

@@ -64,7 +64,8 @@ internal sealed partial class ConsumerMachine
     public void Copied(HeldMessage message, bool isCopied)
     {
         _copying = _copying == message ? null : _copying;
-        (message.IsCopied, message.NeedsCopy) = (isCopied, !isCopied && _alarm is not null);
+        (message.IsCopied, message.LacksCopy) = (isCopied, !isCopied);
+        message.NeedsCopy = !isCopied && _alarm is not null;
         if (isCopied && (concurrency > 1 || message.Crashes > 0 || message.Tally.Verdict is not null))
         {
             Finish(message);

@@ -20,6 +20,10 @@ internal sealed class ConsumerNotes(CcrRuntime ccr, string consumer)
     /// </summary>
     public const string Prefix = "ccr-notes-1:";
 
+    /// <summary>The result of <see cref="CountCrashesAsync"/> for a message that is in the error queue.</summary>
+    public const int IsParked = int.MaxValue;
+
+    private const string ParkedNote = "parked";
     private const int RetentionSeconds = 30 * 24 * 3600;
 
     private static readonly TimeSpan NoteTimeout = TimeSpan.FromSeconds(5);
@@ -34,7 +38,12 @@ internal sealed class ConsumerNotes(CcrRuntime ccr, string consumer)
     private string OutageSubject => SubjectOf("outage", "");
 
     public async Task<int> CountCrashesAsync(string id, CancellationToken cancel) =>
-        (await ListAsync(MessageSubject(id), cancel).ConfigureAwait(false)).Count(note => note != _instanceId);
+        await ListAsync(MessageSubject(id), cancel).ConfigureAwait(false) is var notes && notes.Contains(ParkedNote)
+            ? IsParked
+            : notes.Count(note => note != _instanceId);
+
+    /// <summary>Keeps every process from running a spare copy of a parked message, until it is requeued.</summary>
+    public Task NoteParkedAsync(string id) => AddAsync(MessageSubject(id), ParkedNote, CancellationToken.None);
 
     public Task BeginAttemptAsync(string id, CancellationToken cancel) =>
         AddAsync(MessageSubject(id), _instanceId, cancel);
@@ -42,8 +51,8 @@ internal sealed class ConsumerNotes(CcrRuntime ccr, string consumer)
     public Task EndAttemptAsync(string id) => RemoveAsync(MessageSubject(id), _instanceId);
 
     /// <summary>
-    /// Deletes the crash notes of a message that was handled or parked. If the message comes again, its count starts at
-    /// zero.
+    /// Deletes the notes of a message that was handled, parked or requeued. If the message comes again, its count
+    /// starts at zero.
     /// </summary>
     public async Task ForgetCrashesAsync(string id)
     {

@@ -12,6 +12,9 @@ internal class HeldMessage(string id)
     /// <summary>True if the broker may drop the message at its next return, and a copy is still to be made.</summary>
     public bool NeedsCopy { get; set; }
 
+    /// <summary>True if the broker may drop the message at its next return, and has refused its copy.</summary>
+    public bool LacksCopy { get; set; }
+
     /// <summary>True if the broker has confirmed a copy of this delivery at the end of the queue.</summary>
     public bool IsCopied { get; set; }
 

@@ -56,7 +56,7 @@ public sealed class ConsumerMachineTests
         {
             Random random = new(seed);
             ConsumerWorld world = new(concurrency, random) { IsFull = isFull };
-            world.Queue.DeliveryLimit = MessageCopies.DeliveryLimitMin;
+            world.Queue.DeliveryLimit = MessageCopies.DeliveryLimitMin + (isFull ? 1 : 0); // it takes no copy
             Dictionary<string, Behavior> published = RunFaults(world, random, losesChannels: false);
 
             Assert.True(published.Keys.All(world.Runs.Contains), $"Seed {seed}");
@@ -118,7 +118,32 @@ public sealed class ConsumerMachineTests
         world.Pass(Minute);
 
         Assert.Equal(Ids(15), world.Handled);
-        Assert.Equal((1, 0), (world.Queue.Returns, world.Copies));
+        Assert.Equal((1, 1), (world.Queue.Returns, world.Copies));
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(1, true)]
+    [InlineData(4, false)]
+    [InlineData(4, true)]
+    public void Repeated_outages_lose_no_message_under_a_delivery_limit_of_1(int concurrency, bool isFull)
+    {
+        ConsumerWorld world = Started(concurrency, 100);
+        (world.Queue.DeliveryLimit, world.IsFull) = (1, isFull);
+        for (int outage = 0; outage < 10; outage++)
+        {
+            world.IsDown = true;
+            world.Pass(Minute);
+            world.IsDown = false;
+            for (int runs = world.Runs.Count, ms = 0; world.Runs.Count == runs && ms < Minute; ms++)
+            {
+                world.Pass(1); // until the next attempt has begun
+            }
+        }
+
+        world.Pass(10 * Minute);
+
+        Assert.Equal(Ids(100), world.Handled.OrderBy(int.Parse));
     }
 
     [Fact]

@@ -103,7 +103,7 @@ internal sealed class SimulatedQueue(int prefetch, Action<Action> travel, Action
                 new(new BasicProperties(first.Properties) { Headers = headers }, "", "orders", first.Returns > 0);
             Delivery delivery = new(first, copies, Channel, _subscription)
             {
-                IsRedelivered = copies.IsRedelivered,
+                IsRedelivered = copies.IsRedelivered || CopyHeaders.IsFull(first.Properties, FrameMax),
                 NeedsCopy = copies.NeedsCopy,
             };
             _ready.RemoveAt(0);
