@@ -83,8 +83,9 @@ internal sealed class ThroughputBenchmark(bool hasService) : IBenchmark
     private async Task<ChildProcess> StartAsync(
         ReplicaServers servers, List<ChildProcess> all, string name, string? directory, string? bench)
     {
+        const string Volatile = "Ccr:AllowVolatileDirectory=true";
         (string url, string manager) = ($"http://127.0.0.1:{KeptPort.Take()}/", $"127.0.0.1:{KeptPort.Take()}");
-        string[] Only(params string[] settings) => directory is null ? [] : settings;
+        string[] Only(params string[] settings) => directory is null ? [] : [.. settings, Volatile];
 
         if (hasService)
         {

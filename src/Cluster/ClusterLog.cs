@@ -41,9 +41,4 @@ internal static partial class ClusterLog
     /// <summary>The members are read again after a compaction.</summary>
     [LoggerMessage(807, LogLevel.Information, "etcd has compacted the watched revision. The members are read again.")]
     public static partial void EtcdWatchCompacted(ILogger logger);
-
-    /// <summary>The connection to etcd is not encrypted.</summary>
-    /// <remarks>Use an <c>https</c> address. Do not use this in production.</remarks>
-    [LoggerMessage(808, LogLevel.Warning, "{Url} has no TLS: anybody on the network can change the log. Use https.")]
-    public static partial void EtcdWithoutTls(ILogger logger, string url);
 }

@@ -2,6 +2,7 @@ using System.Globalization;
 using Ccr.Client.Settings;
 using Ccr.Protocol;
 using Ccr.Protocol.Names;
+using Ccr.Resources.Xa;
 using Microsoft.Extensions.Configuration;
 
 namespace Ccr.Clustering;
@@ -114,6 +115,20 @@ public sealed class ClusterOptions
                 ? "The cluster has certificates, and an etcd URL begins with http: write https."
             : null;
         return wrong is null ? this : throw new ArgumentException(Printable.Of(wrong));
+    }
+
+    /// <summary>For a member of the cluster, after <see cref="Check"/>.</summary>
+    /// <param name="acceptedRisks">The setting Ccr:AcceptedRisks.</param>
+    /// <exception cref="ArgumentException">An etcd on another machine has no TLS, and that is not accepted.</exception>
+    internal ClusterOptions RequireTls(string? acceptedRisks)
+    {
+        RiskList risks = RiskList.Of(acceptedRisks);
+        return risks.HasEtcdWithoutTls
+            || Etcd.FirstOrDefault(url => new Uri(url) is { Scheme: "http", IsLoopback: false }) is not { } plain
+            ? this
+            : throw new ArgumentException(risks.Complaint
+                ?? $"{plain} has no TLS, so anybody on the network could change the log, and read etcd's password. "
+                + $"Use https. If the network is trusted, {RiskList.HowToAcceptEtcd}.");
     }
 
     internal IEnumerable<int> PortRange(string at = Section)

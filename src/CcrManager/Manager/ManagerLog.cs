@@ -178,16 +178,6 @@ internal static partial class ManagerLog
     [LoggerMessage(43, LogLevel.Error, "The slot {Node} is skipped. {Why}", EventName = "SlotSkipped")]
     public static partial void SlotPassedOver(ILogger logger, string node, string why);
 
-    /// <summary>The log will be lost with the container.</summary>
-    /// <remarks>Mount a volume. Do not use this in production.</remarks>
-    [LoggerMessage(
-        44, LogLevel.Warning,
-        "The log in {Root} is {Where}. If it is lost in the middle of a commit, rows stay locked until an operator "
-        + "resolves them. Mount a persistent volume at that directory (docker run -v NAME:FOLDER; in Kubernetes a "
-        + "StatefulSet's volumeClaimTemplate). If event 1210 says that no database can hold the log, correct that "
-        + "instead.", EventName = "LogNotPersistent")]
-    public static partial void LogVanishes(ILogger logger, string root, string where);
-
     /// <summary>On macOS, every local user can connect to the manager's ports.</summary>
     [LoggerMessage(
         47, LogLevel.Information,

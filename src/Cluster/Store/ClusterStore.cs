@@ -72,11 +72,6 @@ internal sealed partial class ClusterStore : ISlotStore, IHealthSource
 
     public ClusterStore Start()
     {
-        foreach (string url in Cluster.Options.Etcd.Where(url => new Uri(url) is { Scheme: "http", IsLoopback: false }))
-        {
-            ClusterLog.EtcdWithoutTls(Cluster.Logger, url);
-        }
-
         Heartbeat.Start();
         Takeovers?.Start();
         _watching = Task.Run(() => Watch.RunAsync(_stopping.Token));

@@ -47,7 +47,7 @@ public static class CcrClusterExtensions
             TypedAddress.CheckClusterValue(etcd, SettingsReader.LogTo(setup.Logger));
             options.Etcd = etcd is null ? options.Etcd : [etcd];
             configure?.Invoke(options);
-            return options.Check(Section);
+            return options.Check(Section).RequireTls(setup.Recovery.AcceptedRisks);
         }
         catch (ArgumentException e)
         {

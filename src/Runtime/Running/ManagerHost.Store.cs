@@ -227,6 +227,9 @@ internal sealed partial class ManagerHost
         await StopOldLogsAsync(cancel).ConfigureAwait(false);
         EmbeddedCcrManagerOptions options = LogPlace.Of(_setup);
         (DirectoryStore store, SlotPlan plan) = (new(options), PlanOf(options));
+        string advice = choice.Rule == StoreRule.Named ? "" : $"The log needs a directory, because {choice.Reason}.";
+        await VanishingLog.RefuseAsync(store, plan, _setup.Settings.RecoveryTimeoutMs, advice, cancel)
+            .ConfigureAwait(false);
         HostingLog.Store(_setup.Logger, options.Application, store.Info.Place, choice.Reason);
         try
         {
@@ -240,7 +243,6 @@ internal sealed partial class ManagerHost
                 + (choice.Rule == StoreRule.NoneCan ? $" The log needs a directory, because {choice.Reason}." : ""), e);
         }
 
-        store.WarnIfTemporary(plan.Logger);
         if (choice.Rule == StoreRule.NoneCan)
         {
             string text = $"The log of {options.Application} is in {store.Info.Place}, which other machines cannot "

@@ -45,6 +45,9 @@ internal sealed class ServiceSettings
     /// <summary>The section Cluster, which the manager and the Location Server read.</summary>
     public IConfigurationSection Cluster => _configuration.GetSection("Cluster");
 
+    /// <summary>The setting of that name in the section Ccr, or null.</summary>
+    public string? AcceptedRisks => _configuration["Ccr:AcceptedRisks"];
+
     /// <summary>The address of the manager's HTTP port; null or empty if it has none.</summary>
     internal string? Http => _configuration["Http"];
 

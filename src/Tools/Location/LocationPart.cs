@@ -17,7 +17,7 @@ internal static class LocationPart
             options.Data = settings.Data;
             options.Host = settings.Host;
             options.Access = settings.Access;
-            options.UseCluster(ClusterOptions.Read(settings.Cluster)?.Check());
+            options.UseCluster(ClusterOptions.Read(settings.Cluster)?.Check().RequireTls(settings.AcceptedRisks));
         }))
     {
         Describe = (services, report) =>

@@ -17,14 +17,17 @@ namespace Ccr.Services.Manager;
 internal static class ManagerPart
 {
     public static ServicePart Create() => new("manager", typeof(CcrManagerOptions), (services, settings) =>
-        Add(services.AddCluster(ClusterOptions.Read(settings.Cluster)?.Check()), settings.Http, options =>
+    {
+        services.AddCluster(ClusterOptions.Read(settings.Cluster)?.Check().RequireTls(settings.AcceptedRisks));
+        Add(services, settings.Http, options =>
         {
             settings.Bind(section => section.Bind(options));
             options.Node = settings.Node;
             options.Data = settings.Data;
             options.Host = settings.Host;
             options.Access = settings.Access;
-        }))
+        });
+    })
     {
         Describe = Describe,
     };

@@ -73,7 +73,9 @@ internal static class NodeRun
     {
         HostApplicationBuilder builder = ServiceProgram.NewBuilder(LogLevel.Warning);
         TypedAddress.CheckClusterValue(string.Join(',', options.Cluster), Warn);
-        ClusterOptions? cluster = options.Cluster is [] ? null : new ClusterOptions { Etcd = options.Cluster }.Check();
+        builder.Configuration["Ccr:AcceptedRisks"] = options.AcceptedRisks;
+        ClusterOptions? cluster = options.Cluster is [] ? null
+            : new ClusterOptions { Etcd = options.Cluster }.Check().RequireTls(options.AcceptedRisks);
         builder.Services.AddCluster(cluster).AddCcrLocationServer(location =>
         {
             location.Node = options.Node;

@@ -59,7 +59,7 @@ internal static class UpCommand
             Description = "serves the console, /metrics, /healthz and /readyz there, for example on 127.0.0.1:7480",
             HelpName = "ADDRESS:PORT",
         };
-        Option<string[]> cluster = ClusterOption();
+        Option<string[]> cluster = ClusterOption(), risks = RisksOption();
         Option<bool> check = new("--check-config") { Description = "only validates and prints the settings in force" };
         Option<string?> config = new(Config)
         {
@@ -68,7 +68,7 @@ internal static class UpCommand
         };
         Command up = new("up", "Runs one node in the foreground until Ctrl-C or SIGTERM.")
         {
-            node, data, listen, host, port, peers, access, cluster, http, check, config,
+            node, data, listen, host, port, peers, access, cluster, risks, http, check, config,
         };
         up.SetAction((parsed, _) => ServiceProgram.ReportAsync(Name, () => NodeRun.RunAsync(new NodeOptions(
             parsed.GetRequiredValue(node),
@@ -78,7 +78,8 @@ internal static class UpCommand
             parsed.GetValue(peers) ?? [],
             AccessOf(parsed.GetValue(access) ?? []),
             parsed.GetValue(http),
-            parsed.GetValue(check), parsed.GetValue(cluster) ?? [], parsed.GetValue(port)))));
+            parsed.GetValue(check), parsed.GetValue(cluster) ?? [], parsed.GetValue(port),
+            string.Join(',', parsed.GetValue(risks) ?? [])))));
         return up;
     }
 
@@ -93,6 +94,12 @@ internal static class UpCommand
     {
         Description = "keeps the log and the members in etcd: its URLs, with the cluster's name as the path",
         HelpName = "URL",
+    };
+
+    private static Option<string[]> RisksOption() => new("--accepted-risks")
+    {
+        Description = "the setting Ccr:AcceptedRisks, such as etcd-without-tls; may be repeated",
+        HelpName = "ENTRY",
     };
 
     private static AccessOptions AccessOf(string[] settings)
@@ -112,4 +119,4 @@ internal static class UpCommand
 /// <summary>What <c>up</c> was asked for.</summary>
 internal sealed record NodeOptions(
     string Node, string Data, string? Listen, string? Host, IReadOnlyList<string> Peers, AccessOptions Access,
-    string? Http, bool CheckConfig, string[] Cluster, int AnnouncedPort);
+    string? Http, bool CheckConfig, string[] Cluster, int AnnouncedPort, string AcceptedRisks);

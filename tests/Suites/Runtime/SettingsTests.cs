@@ -124,17 +124,11 @@ public sealed class SettingsTests(Servers servers, ITestOutputHelper output) : H
 
     [Fact]
     [Trait("Category", "Integration")]
-    public async Task Without_a_word_the_log_lies_with_the_users_data_and_a_container_is_told_what_to_mount()
+    public async Task Without_a_word_the_log_lies_with_the_users_data()
     {
-        await using Worker worker = await Worker.StartAsync(
-            [], ("XDG_DATA_HOME", Folder), ("DOTNET_RUNNING_IN_CONTAINER", "true"));
-        await worker.KillAsync();
+        await using Worker worker = await Worker.StartAsync([], ("XDG_DATA_HOME", Folder));
 
-        string root = $"{Folder}/ccr/ccr-hostingworker";
-        Assert.Equal($"{root}/ccr-hostingworker-1", worker.NodeFolder);
-        Assert.Equal(
-            ContainerStorage.WhereVanishing(root, File.ReadLines("/proc/self/mountinfo")) is not null,
-            (await worker.Errors).Contains($"ccr: The log in {root} is in", StringComparison.Ordinal));
+        Assert.Equal($"{Folder}/ccr/ccr-hostingworker/ccr-hostingworker-1", worker.NodeFolder);
     }
 
     [Theory]

@@ -4,17 +4,18 @@ namespace Ccr.CcrManager;
 internal static class ContainerStorage
 {
     private const string OwnLayer = "in the container's own file system, which is deleted with the container";
+    private const string InContainer = "DOTNET_RUNNING_IN_CONTAINER";
     private const int LinksMax = 40;
 
     private static readonly string[] Files = ["/.dockerenv", "/run/.containerenv"];
-    private static readonly string[] Variables =
-        ["DOTNET_RUNNING_IN_CONTAINER", "KUBERNETES_SERVICE_HOST", "container"];
+    private static readonly string[] Variables = [InContainer, "KUBERNETES_SERVICE_HOST", "container"];
 
     /// <summary>Where it lies, as the rest of a sentence; null when nothing says that it vanishes.</summary>
     public static string? WhereVanishing(string folder)
     {
-        bool isContainer = Files.Any(File.Exists) || Variables.Any(
-            name => Environment.GetEnvironmentVariable(name)?.ToUpperInvariant() is not (null or "" or "0" or "FALSE"));
+        // A machine that was built from an image can keep a container's files, so an explicit "false" overrules them.
+        bool isContainer = IsOn(InContainer) != false
+            && (Files.Any(File.Exists) || Variables.Any(name => IsOn(name) == true));
         try
         {
             if (!isContainer || Platform.IsPortable)
@@ -31,7 +32,7 @@ internal static class ContainerStorage
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return null; // a warning that cannot be worked out stops no start
+            return null; // without the list of mounts, a volume cannot be told from the rest
         }
     }
 
@@ -57,6 +58,10 @@ internal static class ContainerStorage
                 ? "in an emptyDir, which is deleted with the pod"
             : null;
     }
+
+    private static bool? IsOn(string variable) => Environment.GetEnvironmentVariable(variable) is [_, ..] value
+        ? value.ToUpperInvariant() is not ("0" or "FALSE")
+        : null;
 
     private static string WithoutLinks(string path, int linksLeft)
     {

@@ -13,6 +13,8 @@ namespace Ccr.CcrManager;
 /// </summary>
 public sealed class EmbeddedCcrManager : IHostedService, IAsyncDisposable
 {
+    private const int RecoveryTimeoutMs = 20_000;
+
     private readonly SlotPlan _plan;
     private SlotRunner? _runner;
 
@@ -61,9 +63,10 @@ public sealed class EmbeddedCcrManager : IHostedService, IAsyncDisposable
         {
             DirectoryStore store = new(_plan.Options);
             ManagerStart StartOf(ISlot slot, bool isAdopted) => _plan.StartOf(slot, isAdopted) with { Parts = Parts };
+            await VanishingLog.RefuseAsync(store, _plan, RecoveryTimeoutMs, "", cancellationToken)
+                .ConfigureAwait(false);
             _runner = new SlotRunner(_plan.Time);
             await _runner.StartAsync(store, _plan with { StartOf = StartOf }, cancellationToken).ConfigureAwait(false);
-            store.WarnIfTemporary(_plan.Logger);
         }
     }
 

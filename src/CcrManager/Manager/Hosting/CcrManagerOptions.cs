@@ -55,7 +55,7 @@ public sealed class CcrManagerOptions
     /// <summary>The size of a log in a directory. Near the limit, new transactions are rejected.</summary>
     public long LogLimitBytes { get; set; } = 256L << 20;
 
-    /// <summary>Accepts a data directory on tmpfs. For tests only.</summary>
+    /// <summary>Accepts a log on tmpfs, or in a container without a volume. For tests only.</summary>
     public bool AllowVolatileDirectory { get; set; }
 
     /// <summary>The default timeout of a transaction.</summary>

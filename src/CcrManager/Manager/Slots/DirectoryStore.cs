@@ -1,18 +1,17 @@
 using Ccr.Client;
 using Ccr.Protocol;
 using Ccr.Transport;
-using Microsoft.Extensions.Logging;
 
 namespace Ccr.CcrManager;
 
 /// <summary>Slots as the directories of one root. A file lock is both the fence and the liveness signal.</summary>
 internal sealed class DirectoryStore(EmbeddedCcrManagerOptions options) : ISlotStore
 {
-    private readonly string _root = NodeFiles.WholePath(options.Root);
+    public string Root { get; } = NodeFiles.WholePath(options.Root);
 
     public StoreInfo Info => new(options.Root, $"the directory {options.Root}")
     {
-        Exhausted = $"All {options.SlotsMax} slots of '{_root}' are in use, {options.Application}-1 to "
+        Exhausted = $"All {options.SlotsMax} slots of '{Root}' are in use, {options.Application}-1 to "
             + $"{options.Application}-{options.SlotsMax}: stop a process of the application, or raise SlotsMax.",
     };
 
@@ -49,32 +48,23 @@ internal sealed class DirectoryStore(EmbeddedCcrManagerOptions options) : ISlotS
         }
     }
 
-    public void WarnIfTemporary(ILogger logger)
-    {
-        string root = Path.GetFullPath(options.Root);
-        if (ContainerStorage.WhereVanishing(root) is { } where)
-        {
-            ManagerLog.LogVanishes(logger, root, where);
-        }
-    }
-
     public ValueTask DisposeAsync() => default;
 
-    private NodeLayout LayoutOf(string node) => new(Path.Combine(_root, node));
+    private NodeLayout LayoutOf(string node) => new(Path.Combine(Root, node));
 
     private void PrepareRoot()
     {
         try
         {
-            NodeFiles.MakePrivateFolder(_root);
-            string probe = Path.Combine(_root, $".probe-{Environment.ProcessId}-{Environment.CurrentManagedThreadId}");
+            NodeFiles.MakePrivateFolder(Root);
+            string probe = Path.Combine(Root, $".probe-{Environment.ProcessId}-{Environment.CurrentManagedThreadId}");
             File.WriteAllText(probe, "");
             File.Delete(probe);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             throw new IOException(
-                $"The root directory '{_root}' of the embedded managers cannot be written "
+                $"The root directory '{Root}' of the embedded managers cannot be written "
                 + $"({Printable.Clause(failure.Message)}): set Root to another directory, or give this user write "
                 + "permission.",
                 failure);

@@ -31,13 +31,19 @@ internal sealed record SlotPlan(
 
     public Action<Exception>? LogFailedClaim { get; init; }
 
+    /// <summary>Reads <see cref="CcrManagerOptions.AllowVolatileDirectory"/> before there is a slot.</summary>
+    public Func<bool> AllowsVolatileDirectory { get; init; } = static () => false;
+
     /// <summary>The plan for managers inside an application.</summary>
     public static SlotPlan Embedded(
         EmbeddedCcrManagerOptions options, IConfiguration? configuration, IHostApplicationLifetime? lifetime,
         IReadOnlyList<IManagerCompanionFactory> companions, TimeProvider time, ILogger logger,
         Replicas.ReplicaNetwork? network = null)
     {
-        return new SlotPlan(options, StartOf, time, logger);
+        return new SlotPlan(options, StartOf, time, logger)
+        {
+            AllowsVolatileDirectory = () => Configured(options, configuration).AllowVolatileDirectory,
+        };
 
         ManagerStart StartOf(ISlot slot, bool isAdopted)
         {
@@ -56,14 +62,20 @@ internal sealed record SlotPlan(
         await HostedManager.StartAsync(start with { Parts = slot.PartsOf(start.Parts) }, cancel).ConfigureAwait(false),
         start.IsAdopted ? Options : OwnOptions ?? Options, Time);
 
+    private static CcrManagerOptions Configured(EmbeddedCcrManagerOptions options, IConfiguration? configuration)
+    {
+        CcrManagerOptions made = new();
+        configuration?.GetSection(CcrManagerOptions.Section).Bind(made);
+        options.ConfigureManager?.Invoke(made);
+        return made;
+    }
+
     /// <exception cref="OptionsValidationException">The options are invalid. The message says what to do.</exception>
     private static CcrManagerOptions OptionsOf(
         ISlot slot, bool isAdopted, EmbeddedCcrManagerOptions options, IConfiguration? configuration,
         Replicas.ReplicaNetwork? network)
     {
-        CcrManagerOptions made = new();
-        configuration?.GetSection(CcrManagerOptions.Section).Bind(made);
-        options.ConfigureManager?.Invoke(made);
+        CcrManagerOptions made = Configured(options, configuration);
         made.Node = slot.Node;
         made.Data = slot.Layout.Root;
         made.Peers.Remove(slot.Node); // one list of peers serves all processes of the application

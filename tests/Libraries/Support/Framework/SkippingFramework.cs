@@ -23,6 +23,9 @@ public sealed partial class SkippingFramework(IMessageSink diagnostics) : XunitT
     {
         ThreadPool.GetMinThreads(out int workers, out int completions);
         ThreadPool.SetMinThreads(workers + RunnerThreads, completions);
+
+        // The tests' logs need no volume. Child processes inherit this.
+        Environment.SetEnvironmentVariable("DOTNET_RUNNING_IN_CONTAINER", "false");
     }
 
     /// <inheritdoc/>

@@ -8,6 +8,8 @@ namespace Ccr.Contract;
 /// <summary>Settings as people type them give the clean result, or an error with the right form.</summary>
 public sealed class TypedSettingsTests : IDisposable
 {
+    private const string WithoutTls = """ "Ccr": { "AcceptedRisks": ["etcd-without-tls"] } """;
+
     private readonly Scenario _scenario = new();
 
     public void Dispose() => _scenario.Dispose();
@@ -15,8 +17,11 @@ public sealed class TypedSettingsTests : IDisposable
     [Theory]
     [Trait("Category", "Integration")]
     [InlineData(""" "Cluster": false """, 2, "\"Etcd\": [")]
-    [InlineData(""" "Cluster": "shop" """, 0, "taken as etcd's host, shop:2379")]
-    [InlineData(""" "Cluster": { "Etcd": { "a": "db1" } } """, 0, "http://db1:2379")]
+    [InlineData($$""" "Cluster": "shop", {{WithoutTls}} """, 0, "taken as etcd's host, shop:2379")]
+    [InlineData($$""" "Cluster": { "Etcd": { "a": "db1" } }, {{WithoutTls}} """, 0, "http://db1:2379")]
+    [InlineData(""" "Cluster": "http://db1" """, 2, "add etcd-without-tls to the setting Ccr:AcceptedRisks")]
+    [InlineData(""" "Cluster": "http://db1", "Ccr": { "AcceptedRisks": ["no-tls"] } """, 2, "unknown entry 'no-tls'")]
+    [InlineData(""" "Cluster": "https://db1,http://localhost" """, 0, "https://db1:2379")]
     [InlineData(""" "Cluster": "" """, 0, "has no etcd")]
     [InlineData(""" "Cluster": { "Etcd": "", "Name": "shop" } """, 2, "has no etcd")]
     [InlineData(""" "Cluster": { "Etcd": [] } """, 0, "has no etcd")]
