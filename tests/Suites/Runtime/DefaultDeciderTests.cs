@@ -16,17 +16,18 @@ namespace Ccr.Runtime.Tests;
 public sealed class DefaultDeciderTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
 {
     [Fact]
-    public async Task The_first_database_of_an_action_decides_and_only_such_a_one_gets_a_table()
+    public async Task The_first_database_of_an_action_decides_and_only_such_a_one_gets_a_decision()
     {
         Db a = await DatabaseAsync("a"), b = await DatabaseAsync("b", isMariaDb: true), c = await DatabaseAsync("c");
         await using CcrRuntime ccr = await StartAsync([a, b, c]);
         Assert.Equal("one_phase", await WriteAsync(ccr, 0, c));
+        Assert.False(await c.HasDecisionTableAsync());
         await WarmUpAsync(ccr, a, b, c);
         await WarmUpAsync(ccr, b, c);
 
         Assert.Equal("1", await a.AskAsync("SELECT count(*) FROM ccr.decisions WHERE committed"));
         Assert.Equal("1", await b.AskAsync("SELECT count(*) FROM ccr_decisions WHERE committed"));
-        Assert.False(await c.HasDecisionTableAsync());
+        Assert.Equal("0", await c.AskAsync("SELECT count(*) FROM ccr.decisions WHERE committed")); // it has a mark
         Assert.Empty(Seen.Lines("Ccr.Client"));
     }
 
