@@ -66,6 +66,7 @@ internal sealed class PatroniNode(string name, string folder) : IDisposable
                   username: replicator
               parameters:
                 unix_socket_directories: {folder}
+                search_path: public
                 shared_buffers: 32MB
                 dynamic_shared_memory_type: mmap
 

@@ -52,11 +52,17 @@ internal static class DecisionTable
     /// What the names of branches call a deciding database: 64 bits of a hash of its name at the node and of what tells
     /// it from every other one. Makes the table where it is not there.
     /// </summary>
+    /// <exception cref="InvalidOperationException">The new table would hide one of the application.</exception>
     public static async Task<ulong> OpenAsync(
         DbConnection connection, string database, CancellationToken cancel = default)
     {
         if (await Sql.ScalarAsync(connection, IsThere, cancel).ConfigureAwait(false) is not true)
         {
+            if (await DecisionTableSetup.WhyHidingAsync(connection, cancel).ConfigureAwait(false) is { } why)
+            {
+                throw new InvalidOperationException(why);
+            }
+
             await Sql.CommitAsync(connection, DecisionTableSetup.Create(withSchema: true), cancel)
                 .ConfigureAwait(false);
         }

@@ -17,12 +17,6 @@ internal static class DecisionTableSetup
             at timestamptz NOT NULL DEFAULT clock_timestamp(), forced text)
         """;
 
-    /// <summary>The default search_path begins with the schema that has the role's name.</summary>
-    public const string WouldBeSearched = """
-        SELECT to_regnamespace('ccr') IS NULL
-            AND replace(current_setting('search_path'), '$user', current_user::text) ~* '(^|,) *"?ccr"? *(,|$)'
-        """;
-
     private const string Look = """
         SELECT current_user::text, n.oid IS NOT NULL, c.oid IS NOT NULL,
             coalesce(has_schema_privilege(n.oid, 'CREATE') AND has_schema_privilege(n.oid, 'USAGE'),
@@ -50,7 +44,8 @@ internal static class DecisionTableSetup
     public static async Task<string?> ProvideAsync(DbConnection connection, bool isAskedFor)
     {
         Facts facts = (await Sql.RowsAsync(connection, Look, Read, default).ConfigureAwait(false))[0];
-        string? why = Objection(facts, isAskedFor);
+        string? why = Objection(facts, isAskedFor)
+            ?? (facts.HasTable ? null : await WhyHidingAsync(connection, default).ConfigureAwait(false));
         if (why is null && !facts.HasTable)
         {
             string comment = isAskedFor ? "" : $"; COMMENT ON TABLE ccr.decisions IS '{Unasked}'";
@@ -65,9 +60,9 @@ internal static class DecisionTableSetup
         await Sql.RowsAsync(connection, Look, Read, default).ConfigureAwait(false)
             is [{ MayUse: true, MayDelete: true }];
 
-    /// <summary>True if a new schema ccr would receive the tables that the application creates afterwards.</summary>
-    public static async Task<bool> WouldTakeTablesAsync(DbConnection connection) =>
-        await Sql.ScalarAsync(connection, WouldBeSearched, default).ConfigureAwait(false) is true;
+    /// <inheritdoc cref="CcrSchema.ObjectionAsync"/>
+    public static Task<string?> WhyHidingAsync(DbConnection connection, CancellationToken cancel) =>
+        CcrSchema.ObjectionAsync(connection, ["ccr.decisions"], cancel);
 
     private static string? Objection(Facts facts, bool isAskedFor)
     {

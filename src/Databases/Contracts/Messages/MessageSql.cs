@@ -89,6 +89,10 @@ internal abstract class MessageSql
 
     public abstract string Create(string definitions, bool hasSchema);
 
+    /// <summary>Returns why the creation of these tables would hide the application's, or null.</summary>
+    public virtual Task<string?> WhyHidingAsync(DbConnection connection, string[] tables, CancellationToken cancel) =>
+        Task.FromResult<string?>(null);
+
     /// <summary>
     /// Returns the SQL that adds a message. If the message has a key, the SQL first locks @lock. The last result row
     /// has the message's number. Its optional second column is 0 if no rollback to a savepoint can undo the message,

@@ -89,6 +89,11 @@ internal sealed class MessageTables(
                 + $"them there and here (docs/DBA.md). The script comes from '{SetupCommand(connection)}'.");
         }
 
+        if (await sql.WhyHidingAsync(connection, Names, cancel).ConfigureAwait(false) is { } why)
+        {
+            throw Unusable(why);
+        }
+
         string create = sql.Create(definitions, catalog.HasSchema);
         await TableCreation.RunAsync(() => Sql.CommitAsync(connection, create, cancel)).ConfigureAwait(false);
         if (!(await CatalogAsync(connection, cancel).ConfigureAwait(false)).HasTables)

@@ -14,8 +14,7 @@ internal sealed class PostgreSqlDecisions(
 
     public async Task<bool> ProvideForMarksAsync(DbConnection connection, bool mayCreate) =>
         await DecisionTableSetup.IsUsableAsync(connection).ConfigureAwait(false)
-        || (mayCreate && !await DecisionTableSetup.WouldTakeTablesAsync(connection).ConfigureAwait(false)
-            && await ProvideAsync(connection, isAskedFor: false).ConfigureAwait(false) is null);
+        || (mayCreate && await ProvideAsync(connection, isAskedFor: false).ConfigureAwait(false) is null);
 
     /// <summary>The role may lack the right to update, so the row is replaced.</summary>
     public Task WriteMarkAsync(DbConnection connection, Guid key, int ageSeconds)

@@ -120,6 +120,9 @@ internal sealed class PostgreSqlMessages : MessageSql
         $"{Begin}; SELECT pg_advisory_xact_lock(1128486449); {(hasSchema ? "" : "CREATE SCHEMA IF NOT EXISTS ccr; ")}"
         + $"{definitions}; COMMIT";
 
+    public override Task<string?> WhyHidingAsync(DbConnection connection, string[] tables, CancellationToken cancel) =>
+        CcrSchema.ObjectionAsync(connection, tables, cancel);
+
     /// <summary>Unlike an update of a row, an advisory lock fails no serializable transaction that waited.</summary>
     /// <remarks>Within a savepoint a row gets the ID of a subtransaction, so its age is negative.</remarks>
     public override string AddMessage(string database, MessageShape message) => message switch

@@ -241,6 +241,12 @@ internal sealed class PostgreSqlStore : StoreSql
             throw new StoreMissingException(NoKeys);
         }
 
+        if (!hasTables && await CcrSchema.ObjectionAsync(connection, ["ccr.slots", "ccr.log"], cancel)
+            .ConfigureAwait(false) is { } hiding)
+        {
+            throw new StoreDeniedException(hiding);
+        }
+
         string script = SetupAdvice.SqlCommandOfPostgreSql(role);
         role = SqlText.Name(role);
         return (hasTables ? mayUse : mayCreate)

@@ -33,10 +33,6 @@ internal static class SetupScripts
         -- Grant CONNECTION ADMIN (MySQL: CONNECTION_ADMIN) only if Ccr also has to
         -- end the connections of other users. Without it, Ccr warns at its start.
         -- With a replica, use semi-synchronous replication with a long timeout.
-        -- MariaDB then needs this on every server (it is MySQL's default):
-        --   rpl_semi_sync_master_wait_point = AFTER_SYNC
-        -- MySQL's Group Replication needs this, or a stronger level:
-        --   group_replication_consistency = BEFORE_ON_PRIMARY_FAILOVER
         """;
 
     public static Dictionary<string, Func<string, bool, string>> ByEngine { get; } = new()
@@ -49,6 +45,22 @@ internal static class SetupScripts
         ["sqlserver"] = (user, _) => OnePhase(UsualDriver.SqlClient) + SqlServerGrants(user),
     };
 
+    /// <summary>psql goes on after an error, so the check and the creation are one statement.</summary>
+    private static string SchemaForRoleCcr => $"""
+        DO $$ BEGIN
+            IF to_regnamespace('ccr') IS NULL AND replace(coalesce(
+                (SELECT substr(one, 13) FROM pg_db_role_setting, unnest(setconfig) one
+                    WHERE setrole = to_regrole('ccr') AND one ~ '^search_path=' AND setdatabase IN
+                        (0, (SELECT oid FROM pg_database WHERE datname = current_database()))
+                    ORDER BY setdatabase DESC LIMIT 1),
+                current_setting('search_path')), '$user', 'ccr') ~ '{CcrSchema.SearchedEarly}'
+            THEN
+                RAISE EXCEPTION {SqlText.Literal(CcrSchema.WouldHide("ccr"))};
+            END IF;
+            CREATE SCHEMA IF NOT EXISTS ccr;
+        END $$;
+        """;
+
     private static string PostgreSql(string user, bool messages)
     {
         string role = SqlText.Name(user);
@@ -57,7 +69,7 @@ internal static class SetupScripts
             + (messages ? $"GRANT SELECT ON ALL SEQUENCES IN SCHEMA ccr TO {role}; -- for backups\n" : "");
         return $"""
             -- Run this in each database of the application, as a superuser.
-            CREATE SCHEMA IF NOT EXISTS ccr;
+            {(user == "ccr" ? SchemaForRoleCcr : "CREATE SCHEMA IF NOT EXISTS ccr;")}
             {DecisionTableSetup.Table};
             {PostgreSqlStore.Tables};
             {(messages ? DefinitionsOf(new PostgreSqlMessages()) : "")}

@@ -15,7 +15,7 @@ public sealed class ProcessMarkTests(Servers servers, ITestOutputHelper output) 
     [InlineData(false, false)]
     public async Task An_application_is_noticed_whatever_its_sessions_are_called(bool isMariaDb, bool isAssisted)
     {
-        Db[] databases = await SharedAsync(isMariaDb, isMariaDb);
+        Db[] databases = await DatabasesAsync(isMariaDb, isMariaDb);
         (CcrRuntime job, Db[] ofJob) = await StartJobAsync(databases, isAssisted);
         CcrRuntime ccr = await StartShopLaterAsync(databases);
 
@@ -49,7 +49,7 @@ public sealed class ProcessMarkTests(Servers servers, ITestOutputHelper output) 
     {
         await using PgBouncer bouncer = await PgBouncer.StartAsync(PostgreSql, sessions: 12);
         using TcpProxy gate = new(bouncer.Port);
-        Db[] databases = await SharedAsync();
+        Db[] databases = await DatabasesAsync();
         (CcrRuntime job, Db[] ofJob) = await StartJobAsync([.. databases.Select(one => one with { Gate = gate })]);
         CcrRuntime ccr = await StartShopAsync(databases);
 
@@ -64,7 +64,7 @@ public sealed class ProcessMarkTests(Servers servers, ITestOutputHelper output) 
     [InlineData(true)]
     public async Task The_grants_of_the_setup_script_are_enough_for_a_mark(bool isMariaDb)
     {
-        Db[] databases = await SharedAsync(isMariaDb, isMariaDb);
+        Db[] databases = await DatabasesAsync(isMariaDb, isMariaDb);
         string user = databases[0].Own;
         await databases[0].AskAsync(isMariaDb ? $"CREATE USER {user}" : $"CREATE ROLE {user} LOGIN");
         foreach (Db one in databases)
@@ -83,7 +83,7 @@ public sealed class ProcessMarkTests(Servers servers, ITestOutputHelper output) 
     [Trait("Category", "Long")]
     public async Task A_mark_in_one_database_is_enough_if_the_application_can_keep_none_in_the_other()
     {
-        Db[] databases = await SharedAsync();
+        Db[] databases = await DatabasesAsync();
         await SetupScript.RunAsync(databases[0], "ccr");
         (CcrRuntime job, Db[] ofJob) = await StartJobAsync(databases, settings: InLog);
         Assert.False(await databases[1].HasDecisionTableAsync());
@@ -97,10 +97,10 @@ public sealed class ProcessMarkTests(Servers servers, ITestOutputHelper output) 
     [Trait("Category", "Long")]
     public async Task An_application_is_noticed_in_the_databases_of_the_reader_s_tenants()
     {
-        Db[] tenants = await AllowMarksAsync(await DatabaseAsync("north"), await DatabaseAsync("south"));
+        Db[] tenants = [await DatabaseAsync("north"), await DatabaseAsync("south")];
         (CcrRuntime job, Db[] ofJob) = await StartJobAsync(tenants);
         CcrRuntime ccr = await StartShopAsync(
-            await SharedAsync(),
+            await DatabasesAsync(),
             setup: builder => builder.AddPostgreSqlTenants(
                 (name, _) => Task.FromResult(Array.Find(tenants, one => one.Name == name)?.Text)));
         await ReadAsync(ccr, tenants);
@@ -119,7 +119,7 @@ public sealed class ProcessMarkTests(Servers servers, ITestOutputHelper output) 
     [InlineData(true)]
     public async Task An_application_that_shares_one_database_does_not_stop_a_snapshot(bool hasSecondDatabase)
     {
-        Db[] databases = await SharedAsync();
+        Db[] databases = await DatabasesAsync();
         CcrRuntime ccr = await StartShopAsync(databases);
         Db own = await DatabaseAsync("billing");
         CcrRuntime job = CcrOf(await StartReplicaAsync([.. SettingsOf(own, databases[1]), "Ccr:Application=job"]));
@@ -135,7 +135,7 @@ public sealed class ProcessMarkTests(Servers servers, ITestOutputHelper output) 
     [Trait("Category", "Long")]
     public async Task Neither_does_its_prepared_branch()
     {
-        Db[] databases = await SharedAsync();
+        Db[] databases = await DatabasesAsync();
         CcrRuntime ccr = await StartShopAsync(databases);
         Db[] ofJob = [await DatabaseAsync("billing"), databases[1]];
         await SetupScript.RunAsync(ofJob[0], "ccr");
@@ -155,7 +155,7 @@ public sealed class ProcessMarkTests(Servers servers, ITestOutputHelper output) 
     [Trait("Category", "Long")]
     public async Task The_marks_of_an_application_that_was_killed_expire()
     {
-        Db[] databases = await SharedAsync();
+        Db[] databases = await DatabasesAsync();
         Db[] ofJob = [await DatabaseAsync("billing"), .. databases];
         await using Worker job = await StartProcessAsync([.. SettingsOf(ofJob), "Ccr:Application=job"]);
         await GoesOnAsync(job, 0, ofJob);
@@ -175,7 +175,7 @@ public sealed class ProcessMarkTests(Servers servers, ITestOutputHelper output) 
     [InlineData(true)]
     public async Task A_commit_writes_the_mark_only_if_it_is_old_and_a_stop_ages_it(bool isMariaDb)
     {
-        Db orders = (await SharedAsync(isMariaDb))[0];
+        Db orders = (await DatabasesAsync(isMariaDb))[0];
         XaDatabase database =
             isMariaDb ? XaDatabase.MariaDb("orders", orders.Text) : XaDatabase.PostgreSql("orders", orders.Text);
         string table = isMariaDb ? "ccr_decisions" : "ccr.decisions";
@@ -203,7 +203,7 @@ public sealed class ProcessMarkTests(Servers servers, ITestOutputHelper output) 
     [Trait("Category", "Integration")]
     public async Task After_a_failed_renewal_the_other_marks_say_that_they_are_incomplete()
     {
-        Db[] both = await SharedAsync();
+        Db[] both = await DatabasesAsync();
         XaDatabase[] databases = [.. both.Select(one => XaDatabase.PostgreSql(one.Name, one.Text))];
         StillClock clock = new();
         await using (MarkKeeper marks = new(MarkTraits.None, clock))
@@ -244,20 +244,6 @@ public sealed class ProcessMarkTests(Servers servers, ITestOutputHelper output) 
         CcrRefusedException refused = await Assert.ThrowsAsync<CcrRefusedException>(() => PauseAsync(ccr, work));
         Assert.True(refused.IsTransient);
         Assert.Contains("has the mark of another Ccr application", refused.Message);
-    }
-
-    private async Task<Db[]> SharedAsync(bool isFirstMariaDb = false, bool isSecondMariaDb = false) =>
-        await AllowMarksAsync(await DatabasesAsync(isFirstMariaDb, isSecondMariaDb));
-
-    /// <summary>The tests' role is called ccr, so its default search_path would keep Ccr from making marks.</summary>
-    private static async Task<Db[]> AllowMarksAsync(params Db[] databases)
-    {
-        foreach (Db one in databases.Where(one => !one.IsMariaDb))
-        {
-            await one.AskAsync($"ALTER DATABASE {one.Own} SET search_path = public");
-        }
-
-        return databases;
     }
 
     private async Task<(CcrRuntime Job, Db[] Databases)> StartJobAsync(

@@ -21,7 +21,7 @@ internal static class PostgreSqlCatalog
             .Replace("',' ORDER BY pid", "','", StringComparison.Ordinal)
             .Replace(RewrittenTables.ReadBefore, "SELECT ''", StringComparison.Ordinal)
             .Replace(RewrittenTables.MayHaveChanged, PostgreSqlLocks.Rewritten, StringComparison.Ordinal)
-            .Replace(DecisionTableSetup.WouldBeSearched, "SELECT false", StringComparison.Ordinal)
+            .Replace(CcrSchema.HiddenQuery, "SELECT 'shop', 't'", StringComparison.Ordinal)
             .Replace("USING (pid)", "", StringComparison.Ordinal);
 
     public static string Setting(Server server, string name) => name switch
