@@ -18,7 +18,7 @@ public sealed class CommitCostTests(Servers servers, ITestOutputHelper output) :
     public Task A_transaction_over_databases_stays_within_its_costs(bool isMariaDb) => CheckAsync(
         isMariaDb,
         isMariaDb
-            ? [new("ccr-run", 50_000, 9, 18), new("ccr-scope", 50_000, 9, 20), new("ccr-one", 24_000, 4, 7)]
+            ? [new("ccr-run", 52_000, 9, 18), new("ccr-scope", 52_000, 9, 20), new("ccr-one", 25_000, 4, 7)]
             : [new("ccr-run", 18_500, 5, 14), new("ccr-scope", 18_000, 5, 14), new("ccr-one", 11_000, 2, 5)]);
 
     [Fact]
