@@ -59,9 +59,11 @@ public sealed class TypedSettingsTests : IDisposable
 
     [Theory]
     [Trait("Category", "Integration")]
-    [InlineData("ccr-node --node a --data d --check-config --cluster shop", "A=1")]
-    [InlineData("ccr-manager --node a --data d --check-config --cluster shop", "A=1")]
-    [InlineData("ccr-location --node a --data d --check-config", "CCR_CLUSTER=shop")]
+    [InlineData("ccr-node --node a --data d --check-config --cluster shop --accepted-risks etcd-without-tls", "A=1")]
+    [InlineData(
+        "ccr-manager --node a --data d --check-config --cluster shop", "CCR_CCR__ACCEPTEDRISKS=etcd-without-tls")]
+    [InlineData(
+        "ccr-location --node a --data d --check-config --Ccr:AcceptedRisks etcd-without-tls", "CCR_CLUSTER=shop")]
     [InlineData("ccrctl cluster --cluster shop --config node.json", "A=1")]
     [InlineData("ccrctl cluster --config node.json", "CCR_CLUSTER=shop")]
     public async Task A_single_word_as_the_cluster_gets_a_warning(string command, string variable)
@@ -85,8 +87,9 @@ public sealed class TypedSettingsTests : IDisposable
     [InlineData("etcd.example")]
     public async Task A_cluster_that_is_clearly_an_address_is_accepted(string value)
     {
-        RunningProgram node =
-            _scenario.Start(["ccr-node", "--node", "a", "--data", "d", "--check-config", "--cluster", value]);
+        RunningProgram node = _scenario.Start(
+            $"ccr-node --node a --data d --check-config --cluster {value} --accepted-risks etcd-without-tls"
+                .Split(' '));
 
         Assert.True(await node.ExitCodeAsync() == 0, node.Output);
     }
