@@ -62,6 +62,8 @@ internal sealed class OutboxTable(MessageSql sql, string application)
                 $"{sql.BeginSending}; {Lock}; SELECT {OutboxRow.Columns(sql)} FROM {sql.Outbox} "
                 + $"WHERE {Own} AND seq > {after} AND seq <= {last} ORDER BY seq LIMIT {limit}",
                 row => row.FieldCount == 1 ? null : OutboxRow.Read(row), cancel).ConfigureAwait(false);
+            await (rows.Count > 1 ? sql.AwaitWritersAsync(connection, cancel) : Task.CompletedTask)
+                .ConfigureAwait(false);
             return rows is [null, ..] ? [.. rows.OfType<OutboxRow>()]
                 : throw new InvalidDataException($"A row of {sql.Servers} was deleted.");
         }

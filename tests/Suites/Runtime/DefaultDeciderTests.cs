@@ -117,7 +117,8 @@ public sealed class DefaultDeciderTests(Servers servers, ITestOutputHelper outpu
         await orders.AskAsync("SET GLOBAL innodb_flush_log_at_trx_commit = 2");
         try
         {
-            await using CcrRuntime ccr = await StartAsync([orders, stock]);
+            await using CcrRuntime ccr = await StartAsync([orders, stock], ccr => ccr.UseConfiguration(
+                Configuration("Ccr:AcceptedRisks=disposable-database:orders,disposable-database:stock")));
             await AssertManagerDecidesAsync(ccr, orders, stock);
             Assert.Contains("could lose a decision", Assert.Single(Seen.Lines("orders cannot decide")));
         }

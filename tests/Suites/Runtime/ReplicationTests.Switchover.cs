@@ -1,5 +1,4 @@
 using System.Data.Common;
-using Ccr.Demo;
 using Ccr.Resources.Xa;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -156,21 +155,6 @@ public sealed partial class ReplicationTests
         Assert.False(Client.DatabaseErrors.IsRefusedWrite(error)); // a consumer would retry it without a limit
     }
 
-    [Theory]
-    [InlineData("ON", "AFTER_COMMIT", true)]
-    [InlineData("ON", "AFTER_SYNC", false)]
-    [InlineData("OFF", "AFTER_COMMIT", false)]
-    [Trait("Servers", "All")]
-    public async Task A_late_wait_point_gets_a_warning(string enabled, string point, bool warns)
-    {
-        await using MariaDbInstance server = await SemiSynchronousAsync();
-        string prefix = $"GLOBAL rpl_semi_sync_{SourceOf(server)}";
-        await server.ExecuteAsync($"SET {prefix}_enabled = {enabled}, {prefix}_wait_point = {point}");
-
-        Assert.Equal(warns, await WarnsAsync(server, "wait_point=AFTER_SYNC"));
-        Assert.False(await WarnsAsync(server, "performance_schema"));
-    }
-
     [Fact]
     [Needs(CondaServers.MySql)]
     public async Task MySQL_without_its_performance_schema_gets_a_warning()
@@ -178,26 +162,6 @@ public sealed partial class ReplicationTests
         await using MariaDbInstance server = await MariaDbInstance.StartMySqlAsync("performance-schema=OFF");
 
         Assert.True(await WarnsAsync(server, "performance_schema=ON"));
-    }
-
-    [Fact]
-    [Needs(CondaServers.MySql)]
-    public async Task Only_a_running_group_with_eventual_consistency_gets_a_warning()
-    {
-        const string Advice = "BEFORE_ON_PRIMARY_FAILOVER";
-        await using MariaDbInstance server = await MariaDbInstance.StartMySqlAsync(
-            "plugin-load-add=group_replication.so", "gtid-mode=ON", "enforce-gtid-consistency=ON",
-            "group-replication-start-on-boot=OFF", "group-replication-bootstrap-group=ON",
-            $"group-replication-group-name={Guid.NewGuid()}", "group-replication-consistency=EVENTUAL",
-            $"group-replication-local-address=127.0.0.1:{KeptPort.Take()}",
-            "group-replication-ip-allowlist=127.0.0.1");
-        Assert.False(await WarnsAsync(server, Advice));
-
-        await server.ExecuteAsync("START GROUP_REPLICATION");
-        Assert.True(await WarnsAsync(server, Advice));
-
-        await server.ExecuteAsync($"SET GLOBAL group_replication_consistency = '{Advice}'");
-        Assert.False(await WarnsAsync(server, Advice));
     }
 
     private static async Task<bool> WarnsAsync(MariaDbInstance server, string words)

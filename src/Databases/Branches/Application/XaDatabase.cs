@@ -63,6 +63,7 @@ public sealed class XaDatabase
         ReadPool = hasOneWriter ? new PoolQueue(new DriverPool(this, settings)) : Pool;
         Outcomes = local is null ? null : new OutcomeTable(this, local);
         IsOnePhase = Outcomes is not null;
+        Sessions.Guard = (dialect as IGuardedDialect)?.CreateGuard(this);
     }
 
     /// <summary>

@@ -113,6 +113,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
             Begin(statement, by);
             SettingEffects? effects = EffectsOf(by);
             Blocking.Run(ApplySettingsAsync(statement, effects, owner, blocks: true, CancellationToken.None));
+            Blocking.Run(GuardAsync(by, CancellationToken.None));
             T result = Keep(DriverSpans.StartOwn(statement, execute, static (own, run) => run(own)), by);
             Blocking.Run(RecordSettingsAsync(effects, owner, blocks: true, CancellationToken.None));
             return result;
@@ -154,6 +155,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
             Begin(statement, by);
             SettingEffects? effects = EffectsOf(by);
             await ApplySettingsAsync(statement, effects, owner, blocks: false, cancellation).ConfigureAwait(false);
+            await GuardAsync(by, cancellation).ConfigureAwait(false);
             T result = Keep(await DriverSpans.StartOwn(statement, cancellation, execute).ConfigureAwait(false), by);
             await RecordSettingsAsync(effects, owner, blocks: false, CancellationToken.None).ConfigureAwait(false);
             return result;
@@ -313,6 +315,9 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
             _isTagged = pooled.Engine.TagTransaction(branch.Connection.Inner, tag, text ?? "");
         }
     }
+
+    private ValueTask<bool> GuardAsync(ManagedStatement? by, CancellationToken cancellation) =>
+        branch is null ? default : branch.GuardAsync(by?.Driver, cancellation);
 
     private SavepointStack NewStack() => new(database);
 

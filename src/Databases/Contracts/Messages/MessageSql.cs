@@ -118,6 +118,9 @@ internal abstract class MessageSql
     public abstract Task<bool> TryAddToInboxAsync(
         DbConnection connection, string database, Parameter[] parameters, CancellationToken cancel);
 
+    /// <summary>Call it before acting on rows that were read. Throws while a replica may still lack them.</summary>
+    public virtual Task AwaitWritersAsync(DbConnection connection, CancellationToken cancel) => Task.CompletedTask;
+
     public abstract bool IsLockTimeout(DbException error);
 
     /// <summary>True also if the driver's or the server's limit for a whole statement has passed.</summary>

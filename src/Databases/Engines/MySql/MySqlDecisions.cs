@@ -117,6 +117,16 @@ internal sealed class MySqlDecisions(MySqlDialect dialect, string database) : ID
             MySqlDialect.Commit, default).ConfigureAwait(false);
     }
 
+    /// <summary>Commits a change that leaves no row, but is in the binary log. Returns the server_id.</summary>
+    public async Task<long> CommitProbeAsync(DbConnection connection, CancellationToken cancel)
+    {
+        Guid probe = Guid.NewGuid();
+        return (await InTransactionAsync(
+            connection,
+            $"{Row(probe, false)}; DELETE FROM {_table} WHERE action = '{probe}'; SELECT @@server_id LIMIT 1",
+            MySqlDialect.Commit, cancel).ConfigureAwait(false))[0];
+    }
+
     public async Task<ulong> IdentityAsync(DbConnection connection, string name, CancellationToken cancel) =>
         await CommentAsync(connection, cancel).ConfigureAwait(false) is [_, ..] comment
             ? ServerFacts.DeciderNumber(name, comment)
@@ -169,6 +179,7 @@ internal sealed class MySqlDecisions(MySqlDialect dialect, string database) : ID
     public async Task<bool> SettleAsync(DbConnection connection, Guid action, CancellationToken cancel)
     {
         await dialect.RequirePrimaryAsync(connection, cancel).ConfigureAwait(false); // SUPER may write to a replica
+        await MySqlDialect.AwaitBacklogAsync(connection, cancel).ConfigureAwait(false);
         return await InTransactionAsync(
             connection,
             $"{Fence(action)}; SELECT committed + 0 FROM {_table} WHERE action = '{action}' LIMIT 1 FOR UPDATE",
@@ -228,7 +239,8 @@ internal sealed class MySqlDecisions(MySqlDialect dialect, string database) : ID
             List<long> rows = await Sql.RowsAsync(
                 connection, $"{Limits}; START TRANSACTION READ WRITE; {statements}", r => r.Number(0), cancel)
                 .ConfigureAwait(false);
-            await Sql.CommitAsync(connection, $"{end}; {AsBefore}", cancel).ConfigureAwait(false);
+            await Sql.CommitAsync(connection, $"{MySqlDialect.Unlimited(connection, end)}; {AsBefore}", cancel)
+                .ConfigureAwait(false);
             return rows;
         }
         catch (Exception) when (connection.State == ConnectionState.Open)

@@ -15,10 +15,6 @@ public sealed partial class MySqlDialect
     private const string HasReplicas =
         "SELECT 1 FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%' LIMIT 1";
 
-    // The list of a group's members needs a further privilege, so this looks for the thread of a running member.
-    private const string IsInGroup =
-        "SELECT 1 FROM information_schema.processlist WHERE info LIKE 'Group replication applier%' LIMIT 1";
-
     /// <inheritdoc/>
     public override async Task<IReadOnlyList<RegistrationFinding>> CheckAtRegistrationAsync(
         DbConnection connection, int branches, CancellationToken cancel = default)
@@ -52,19 +48,10 @@ public sealed partial class MySqlDialect
             connection,
             "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('innodb_flush_log_at_trx_commit', 'sync_binlog', 'log_bin', "
             + "'wsrep_on', 'read_only', 'rpl_semi_sync_master_enabled', 'rpl_semi_sync_source_enabled', "
-            + "'rpl_semi_sync_master_wait_point', 'rpl_semi_sync_source_wait_point', 'performance_schema', "
-            + "'group_replication_consistency')",
+            + "'performance_schema')",
             static r => (Name: r.Text(0), Value: r.Text(1)), cancel).ConfigureAwait(false))
             .ToDictionary(s => s.Name, s => s.Value, StringComparer.OrdinalIgnoreCase);
         findings.AddRange(Findings(settings, isMariaDb));
-        if (settings.GetValueOrDefault("group_replication_consistency") == "EVENTUAL"
-            && await Sql.ScalarAsync(connection, IsInGroup, cancel).ConfigureAwait(false) is not null)
-        {
-            findings.Add(new(false, "Group Replication runs with group_replication_consistency=EVENTUAL: after a "
-                + "failover, recovery can miss a prepared branch, and split its transaction. Set it to "
-                + "BEFORE_ON_PRIMARY_FAILOVER on every member."));
-        }
-
         if (await Sql.ScalarAsync(connection, HasReplicas, cancel).ConfigureAwait(false) is not null
             && !await WaitsForReplicaAsync(connection, settings, cancel).ConfigureAwait(false))
         {
@@ -99,26 +86,13 @@ public sealed partial class MySqlDialect
             yield return new(true, StandbyMessage);
         }
 
-        if (Of("innodb_flush_log_at_trx_commit") is not ("1" or "3"))
+        string? lossy = Of("innodb_flush_log_at_trx_commit") is not ("1" or "3") ? "innodb_flush_log_at_trx_commit"
+            : Of("log_bin") == "ON" && Of("sync_binlog") != "1" ? "sync_binlog"
+            : null;
+        if (lossy is not null)
         {
-            yield return new(false, "innodb_flush_log_at_trx_commit is not 1: a crash may lose prepared and committed "
-                + "branches, and with them the atomicity of every transaction. Set it to 1.");
-        }
-
-        if (Of("log_bin") == "ON" && Of("sync_binlog") != "1")
-        {
-            yield return new(false, "The binary log is on and sync_binlog is not 1: a crash may lose prepared "
-                + "branches. Set it to 1.");
-        }
-
-        foreach (string prefix in (string[])["rpl_semi_sync_master", "rpl_semi_sync_source"])
-        {
-            if (Of($"{prefix}_enabled") == "ON" && Of($"{prefix}_wait_point") == "AFTER_COMMIT")
-            {
-                yield return new(false, $"{prefix}_wait_point is AFTER_COMMIT: a branch can count before the replica "
-                    + $"has it, so a failover can split a transaction. Set {prefix}_wait_point=AFTER_SYNC, also on the "
-                    + "replicas.");
-            }
+            yield return new(false, $"{lossy} is not 1, so a crash can lose a prepared branch. Two-phase commits and "
+                + $"messages are refused, unless {RiskList.Setting} declares the database disposable. Set it to 1.");
         }
 
         if (!isMariaDb && Of("performance_schema") == "OFF")

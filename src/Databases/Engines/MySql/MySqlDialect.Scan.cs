@@ -28,6 +28,7 @@ public sealed partial class MySqlDialect
     {
         // Asked before: a replica that is promoted in between has all when it is asked for its branches.
         await RequirePrimaryAsync(connection, cancel).ConfigureAwait(false);
+        await AwaitBacklogAsync(connection, cancel).ConfigureAwait(false);
         string query = IsMariaDb(connection) ? "XA RECOVER FORMAT='SQL'" : "XA RECOVER CONVERT XID";
         try
         {

@@ -37,19 +37,50 @@ public sealed partial class MySqlDialect
         WHERE info LIKE CONCAT('%XA ', 'COMMIT %') AND (state LIKE '%semi-sync%' OR state LIKE '%commit%')
         """;
 
+    // The server holds a query only if it reads a table. Without autocommit, that query begins a transaction.
+    private const string AwaitBacklog = "SET SESSION group_replication_consistency = 'BEFORE'; "
+        + $"SELECT 1 FROM information_schema.schemata LIMIT 1; {Commit}";
+
+    private const string HoldAtFailover = """
+        SET SESSION group_replication_consistency = IF(@@global.group_replication_consistency = 'EVENTUAL',
+            'BEFORE_ON_PRIMARY_FAILOVER', @@global.group_replication_consistency)
+        """;
+
     private const string NoLimit = "18446744073709551615";
-    private const int ReplicaChecksMax = 40, NoSavepoint = 1305;
+    private const int ReplicaChecksMax = 40, NoSavepoint = 1305, UnknownVariable = 1193, InTransaction = 1766;
     private static readonly TimeSpan ReplicaPause = TimeSpan.FromMilliseconds(50);
 
     /// <summary>InnoDB drops all savepoints when it rolls a transaction back, as after a deadlock.</summary>
     string? ISessionDialect.TransactionProbeAfter(Exception error) =>
         DriverTraits.NumberOf(error) == NoSavepoint ? "SAVEPOINT ccr;RELEASE SAVEPOINT ccr" : null;
 
-    internal override Task SetUpOwnSessionAsync(DbConnection connection, CancellationToken cancel) => Sql.ExecuteAsync(
-        connection,
-        $"SET SESSION autocommit = 1, sql_mode = 'STRICT_ALL_TABLES', sql_select_limit = {NoLimit}; "
-        + "SET SESSION TRANSACTION READ WRITE",
-        cancel);
+    internal override async Task SetUpOwnSessionAsync(DbConnection connection, CancellationToken cancel)
+    {
+        await Sql.ExecuteAsync(
+            connection,
+            $"SET SESSION autocommit = 1, sql_mode = 'STRICT_ALL_TABLES', sql_select_limit = {NoLimit}; "
+            + "SET SESSION TRANSACTION READ WRITE",
+            cancel).ConfigureAwait(false);
+        await AwaitBacklogAsync(connection, cancel).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// With EVENTUAL, a member of a replication group can answer before it has applied what another one has committed.
+    /// This waits for that backlog, and makes the session's later transactions wait after a failover.
+    /// </summary>
+    internal static async Task AwaitBacklogAsync(DbConnection connection, CancellationToken cancel)
+    {
+        try
+        {
+            await (IsMariaDb(connection)
+                ? Task.CompletedTask
+                : Sql.ExecuteAsync(connection, $"{AwaitBacklog}; {HoldAtFailover}", cancel)).ConfigureAwait(false);
+        }
+        catch (DbException e) when (DriverTraits.NumberOf(e) is UnknownVariable or InTransaction)
+        {
+            // This server has no Group Replication, or the session's transaction has begun already.
+        }
+    }
 
     /// <summary>
     /// A session goes on waiting for the semi-synchronous replica after its client has closed the connection. So it is

@@ -1,6 +1,5 @@
 using System.Data;
 using System.Data.Common;
-using System.Runtime.CompilerServices;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 
@@ -12,7 +11,7 @@ namespace Ccr.Resources.Xa;
 /// so whoever finishes somebody else's branch ends that one's backend first. Whether a branch wrote anything the server
 /// does not say; only a branch that was begun as read-only drops out.
 /// </summary>
-public sealed partial class MySqlDialect : XaDialect, ISessionDialect
+public sealed partial class MySqlDialect : XaDialect, ISessionDialect, IGuardedDialect
 {
     private const string UnknownXid = "XAE04";
     private const string DuplicateXid = "XAE08";
@@ -27,12 +26,6 @@ public sealed partial class MySqlDialect : XaDialect, ISessionDialect
     /// </summary>
     private const string FailIfReadOnly = "SET SESSION completion_type = "
         + "IF(CONCAT(@@global.read_only) IN ('0', 'OFF'), @@session.completion_type, '--read-only')";
-
-    /// <summary>
-    /// Connections to a MariaDB with a binary log. There a branch that XA COMMIT ... ONE PHASE has confirmed can be
-    /// merely prepared after a crash, and recovery would roll it back. A commit in two phases lasts.
-    /// </summary>
-    private static readonly ConditionalWeakTable<DbConnection, object?> WithBinaryLog = [];
 
     /// <summary>The dialect; it has no state.</summary>
     public static MySqlDialect Instance { get; } = new();
@@ -80,23 +73,28 @@ public sealed partial class MySqlDialect : XaDialect, ISessionDialect
         CancellationToken cancel)
     {
         KeptWrites.Remove(connection);
-        string start = mode == BranchMode.ReadOnly ? "START TRANSACTION READ ONLY" : $"XA START {branch}";
-        if (mode == BranchMode.ReadOnly || !IsMariaDb(connection))
+        if (mode == BranchMode.ReadOnly)
         {
             string tagging = tag is null ? "" : $"{Tagging(tag)};";
-            await Sql.ExecuteAsync(connection, tagging + LevelOf(isolation) + start, cancel).ConfigureAwait(false);
+            await Sql.ExecuteAsync(connection, $"{tagging}{LevelOf(isolation)}START TRANSACTION READ ONLY", cancel)
+                .ConfigureAwait(false);
             return null;
         }
 
-        // It is asked each time, because a failover behind a proxy may change it. The same statement takes the lock.
-        string begin = $"{LevelOf(isolation)}{start};SELECT @@log_bin{(tag is null ? "" : $", {LockOf(tag)}")} LIMIT 1";
-        if ($"{await Sql.ScalarAsync(connection, begin, cancel).ConfigureAwait(false)}" != "0")
-        {
-            WithBinaryLog.TryAdd(connection, null);
-        }
-
+        // The query of the settings takes the lock too.
+        string begin = $"{LevelOf(isolation)}XA START {branch};SELECT {ServerSettings.Column(IsMariaDb(connection))}"
+            + $"{(tag is null ? "" : $", {LockOf(tag)}")} LIMIT 1";
+        ServerSettings.KeepFor(connection, await Sql.ScalarAsync(connection, begin, cancel).ConfigureAwait(false));
         return null;
     }
+
+    IBranchGuard IGuardedDialect.CreateGuard(XaDatabase database) => new MySqlGuard(this, database);
+
+    internal override ValueTask<PrepareResult> PrepareOwnAsync(
+        DbConnection connection, string branch, BranchMode mode, SessionHints hints, CancellationToken cancel) =>
+        mode == BranchMode.ReadWrite && hints.Guard is { } guard
+            ? guard.PrepareAsync(connection, branch, cancel)
+            : new(PrepareAsync(connection, branch, mode, cancel));
 
     /// <inheritdoc/>
     public override async Task<PrepareResult> PrepareAsync(
@@ -143,7 +141,7 @@ public sealed partial class MySqlDialect : XaDialect, ISessionDialect
         try
         {
             string order = mode == BranchMode.ReadOnly ? Commit
-                : MayLoseOnePhase(connection)
+                : NeedsTwoPhases(connection)
                 ? $"{Preparing(connection, branch)};{Unlimited(connection, $"XA COMMIT {branch}")}"
                 : $"XA END {branch};XA COMMIT {branch} ONE PHASE";
             await Sql.CommitAsync(connection, order, cancel, use.Blocks).ConfigureAwait(false);
@@ -191,7 +189,15 @@ public sealed partial class MySqlDialect : XaDialect, ISessionDialect
     internal override Task<bool> IsNameTakenAsync(DbConnection connection, string branch, DbException error) =>
         Task.FromResult(error.SqlState == DuplicateXid || DriverTraits.NumberOf(error) == 1440);
 
-    internal override bool MayLoseOnePhase(DbConnection connection) => WithBinaryLog.TryGetValue(connection, out _);
+    internal override bool MayLoseOnePhase(DbConnection connection) =>
+        NeedsTwoPhases(connection) || ServerSettings.Of(connection) is { LossySetting: not null };
+
+    /// <summary>
+    /// True for a MariaDB with a binary log. There a branch that XA COMMIT ... ONE PHASE has confirmed can be merely
+    /// prepared after a crash, and recovery would roll it back. A commit in two phases lasts.
+    /// </summary>
+    private static bool NeedsTwoPhases(DbConnection connection) =>
+        ServerSettings.Of(connection) is { HasBinaryLog: true } && IsMariaDb(connection);
 
     /// <summary>The same for a connection without a branch.</summary>
     internal static async Task<bool> MayLoseOnePhaseAsync(DbConnection connection) => IsMariaDb(connection)
@@ -220,10 +226,10 @@ public sealed partial class MySqlDialect : XaDialect, ISessionDialect
     /// check after the prepare excludes that. The check before it spares the former primary a prepared branch. A
     /// MariaDB without a binary log has no replica.
     /// </summary>
-    private string Preparing(DbConnection connection, string branch)
+    private static string Preparing(DbConnection connection, string branch)
     {
         string prepare = $"XA END {branch};{Unlimited(connection, $"XA PREPARE {branch}")}";
-        return IsMariaDb(connection) && !MayLoseOnePhase(connection)
+        return IsMariaDb(connection) && !NeedsTwoPhases(connection)
             ? prepare
             : $"{FailIfReadOnly};{prepare};{FailIfReadOnly}";
     }

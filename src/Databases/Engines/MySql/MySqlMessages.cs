@@ -38,6 +38,11 @@ internal sealed class MySqlMessages : MessageSql
         ENGINE = InnoDB
         """;
 
+    private const string SemiSynchronous = """
+        SHOW GLOBAL VARIABLES WHERE Variable_name IN ('rpl_semi_sync_master_enabled', 'rpl_semi_sync_source_enabled',
+            'rpl_semi_sync_master_wait_point', 'rpl_semi_sync_source_wait_point')
+        """;
+
     private const int LockWaitTimeout = 1205, StatementTimeout = 1969, CommandTimeout = -1;
 
     /// <summary>
@@ -107,11 +112,30 @@ internal sealed class MySqlMessages : MessageSql
     public override string DeleteMessages(string where) => $"DELETE ccr_outbox FROM {OutboxByNumber} WHERE {where}";
 
     public override async Task<bool> TryAddToInboxAsync(
-        DbConnection connection, string database, Parameter[] parameters, CancellationToken cancel) =>
-        await NumbersAsync(
+        DbConnection connection, string database, Parameter[] parameters, CancellationToken cancel)
+    {
+        bool isNew = await NumbersAsync(
             connection,
             $"INSERT IGNORE INTO {In(database)}inbox VALUES (@consumer, @id, {InSeconds("@seconds")}); "
             + "SELECT ROW_COUNT()", parameters, cancel).ConfigureAwait(false) is [1];
+        await (isNew ? Task.CompletedTask : AwaitWritersAsync(connection, cancel)).ConfigureAwait(false);
+        return isNew;
+    }
+
+    /// <summary>With the wait point AFTER_COMMIT, a row is visible while its writer waits for the replica.</summary>
+    public override async Task AwaitWritersAsync(DbConnection connection, CancellationToken cancel)
+    {
+        List<string> values =
+            await Sql.RowsAsync(connection, SemiSynchronous, static row => row.Text(1), cancel).ConfigureAwait(false);
+        if (values.Contains("ON") && values.Contains("AFTER_COMMIT"))
+        {
+            await MySqlDialect.Instance.AwaitStandbysAsync(connection, cancel).ConfigureAwait(false);
+        }
+    }
+
+    public static bool IsOfMessages(WrittenTable table) =>
+        table.Name.EndsWith(".`ccr_outbox`", StringComparison.Ordinal)
+        || table.Name.EndsWith(".`ccr_inbox`", StringComparison.Ordinal);
 
     public override bool IsLockTimeout(DbException error) => DriverTraits.NumberOf(error) == LockWaitTimeout;
 

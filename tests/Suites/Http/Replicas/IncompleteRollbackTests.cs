@@ -8,7 +8,7 @@ using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 
-/// <summary>The depot's handler writes to a MyISAM table, which no rollback undoes.</summary>
+/// <summary>The depot's handler writes through a view to a MyISAM table, which no rollback undoes.</summary>
 [Trait("Category", "Long")]
 [Needs("mariadbd")]
 public sealed class IncompleteRollbackTests(World world, ITestOutputHelper output) : ReplicaServiceTest(world, output)
@@ -19,13 +19,14 @@ public sealed class IncompleteRollbackTests(World world, ITestOutputHelper outpu
     public async Task The_caller_does_not_retry_wherever_the_conflict_is()
     {
         await using MariaDbInstance server = await MariaDbInstance.StartNewAsync();
-        await server.ExecuteAsync("CREATE TABLE kept (id int) ENGINE = MyISAM");
+        await server.ExecuteAsync(
+            "CREATE TABLE kept (id int) ENGINE = MyISAM; CREATE VIEW keeping AS SELECT * FROM kept");
         WebApplication service = await StartAsync(
             [.. SettingsOf("depot", Depot), "--Ccr:ServeAs=depot"],
             builder => builder.Services.AddCcr(ccr => ccr.AddMariaDb("stock", server.TcpConnectionString())),
             app => app.MapPost("/keep/{row:int}/{fails:bool}", async (int row, bool fails, CcrRuntime ccr) =>
             {
-                await ExecuteAsync(ccr, "stock", $"INSERT INTO kept VALUES ({row})");
+                await ExecuteAsync(ccr, "stock", $"INSERT INTO keeping VALUES ({row})");
                 await ExecuteAsync(ccr, "own", fails ? Conflict : "SELECT 1");
             }));
         Uri depot = new(service.Urls.First());

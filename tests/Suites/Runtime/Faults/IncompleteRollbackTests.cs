@@ -6,11 +6,14 @@ using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 
-/// <summary>The table "kept" is MyISAM, so a rollback leaves its rows, and a retry would add them again.</summary>
+/// <summary>
+/// The table "kept" is MyISAM, so a rollback leaves its rows, and a retry would add them again. The view "keeping"
+/// hides it from the check of each statement.
+/// </summary>
 [Trait("Category", "Integration")]
 public sealed class IncompleteRollbackTests(Servers servers, ITestOutputHelper output) : HostingTest(servers, output)
 {
-    private const string Write = "INSERT INTO kept VALUES (1); INSERT INTO t VALUES (1)";
+    private const string Write = "INSERT INTO keeping VALUES (1); INSERT INTO t VALUES (1)";
     private const string Conflict = "DO $$ BEGIN RAISE serialization_failure; END $$";
 
     private static readonly CcrRunOptions RetriesAll = new() { RetriesMax = 2, ShouldRetry = (_, _) => true };
@@ -82,7 +85,7 @@ public sealed class IncompleteRollbackTests(Servers servers, ITestOutputHelper o
 
         await FailsOnceAsync(ccr, async stock =>
         {
-            await ExecuteAsync(stock, "INSERT INTO kept VALUES (1); DELETE FROM locks WHERE id = 1");
+            await ExecuteAsync(stock, "INSERT INTO keeping VALUES (1); DELETE FROM locks WHERE id = 1");
             waiting = ExecuteAsync(winner, "DELETE FROM locks WHERE id = 1");
             Task victim = ExecuteAsync(stock, "DELETE FROM locks WHERE id = 2");
             await (goesOn ? Record.ExceptionAsync(() => victim) : victim);
@@ -112,7 +115,8 @@ public sealed class IncompleteRollbackTests(Servers servers, ITestOutputHelper o
     private async Task<CcrRuntime> StartShopAsync(params Db[] others)
     {
         _stock = await DatabaseAsync("stock", isMariaDb: true);
-        await _stock.AskAsync("CREATE TABLE kept (id int) ENGINE = MyISAM");
+        await _stock.AskAsync(
+            "CREATE TABLE kept (id int) ENGINE = MyISAM; CREATE VIEW keeping AS SELECT * FROM kept");
         return await StartAsync([.. others, _stock]);
     }
 

@@ -10,12 +10,14 @@ internal static class MariaDbCatalog
     public static string Simplify(string sql) =>
         sql.Contains("innodb_lock_waits", StringComparison.Ordinal) ? "SELECT denied()"
         : sql.Contains("Com_xa_", StringComparison.Ordinal) ? "SHOW xa"
+        : sql.StartsWith("SHOW CREATE TABLE", StringComparison.Ordinal) ? "SHOW definition"
         : sql.Replace(KeptCreationTime.EncodedDatabase, "DATABASE()", StringComparison.Ordinal);
 
     public static object Setting(Server server, string name) => name switch
     {
         "innodb_flush_log_at_trx_commit" or "sync_binlog" => 1L,
-        "log_bin" or "read_only" or "innodb_read_only" => 0L,
+        "log_bin" or "read_only" or "innodb_read_only" or "rpl_semi_sync_master_enabled" => 0L,
+        "rpl_semi_sync_master_wait_point" => "AFTER_COMMIT",
         "server_id" => server.SystemId,
         "port" => 3306L,
         "hostname" => server.Machine,
@@ -56,6 +58,7 @@ internal static class MariaDbCatalog
             "variable_name variable_value", [[what, Seconds(server.Clock.Now) - Seconds(server.Started)]]),
         "xa" => Relation.Of("name value", server.XaCounts.Select(
             one => new object?[] { $"Com_xa_{one.Key}", $"{one.Value}" })),
+        "definition" => Relation.Of("name definition", [["t", "CREATE TABLE t (\n) ENGINE=InnoDB"]]),
         "warnings" => Relation.Of("level code message", []),
         "grants" => Relation.Of("grants", [["GRANT ALL PRIVILEGES ON *.* TO ccr"]]),
         ")" => Relation.Of("name value", [["innodb_flush_log_at_trx_commit", "1"], ["read_only", "OFF"]]),

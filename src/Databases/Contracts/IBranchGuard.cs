@@ -1,0 +1,14 @@
+using System.Data.Common;
+using Ccr.Protocol.Messages;
+
+namespace Ccr.Resources.Xa;
+
+/// <summary>Keeps the writing branches of one database from what its server could not undo, or could lose.</summary>
+internal interface IBranchGuard
+{
+    /// <summary>Returns why the application's SQL must not run, or null. Throws what the driver throws.</summary>
+    ValueTask<Refusal?> CheckAsync(DbConnection connection, string sql, CancellationToken cancel);
+
+    /// <summary>Like <see cref="XaDialect.PrepareAsync"/>, but Ready only if the branch will last.</summary>
+    ValueTask<PrepareResult> PrepareAsync(DbConnection connection, string branch, CancellationToken cancel);
+}
