@@ -72,7 +72,8 @@ public sealed class PostgreSqlStandby : IAsyncDisposable
         _process = ServerProcess.Start(
             Path.Combine(_folder, "log"), _folder, PostgreSqlPrograms.Find("postgres"), "-D",
             Path.Combine(_folder, "data"), "-k", sockets, "-p", Port, $"--listen_addresses={address}",
+            "--search_path=no_schema,public",
             "--max_prepared_transactions=300", "--max_connections=200", "--shared_buffers=32MB", "--lc_messages=C",
-            "--dynamic_shared_memory_type=mmap", "--fsync=off", "--search_path=public");
+            "--dynamic_shared_memory_type=mmap", "--fsync=off");
     }
 }

@@ -6,9 +6,6 @@ internal sealed class SessionHints
     private volatile bool _pins;
     private volatile bool _readsSettings;
 
-    /// <summary>Null if the database's engine needs none.</summary>
-    public IBranchGuard? Guard { get; set; }
-
     /// <summary>True behind a pooler: a branch keeps its session between the two phases.</summary>
     public bool Pins
     {
@@ -25,4 +22,7 @@ internal sealed class SessionHints
         get => _readsSettings || _pins;
         set => _readsSettings = value;
     }
+
+    /// <summary>Null if the database's engine needs none.</summary>
+    public IBranchGuard? Guard { get; set; }
 }

@@ -107,7 +107,7 @@ internal static class Tenancy
             ["app.a"] = "",
             ["app.b"] = "",
             ["role"] = "none",
-            ["search_path"] = "\"$user\", public",
+            ["search_path"] = "no_schema,public", // that of the tests' servers
         };
         Array.ForEach(contexts, context => context.Database.ExecuteSqlRaw(
             "RESET app.a; RESET app.b; RESET role; RESET search_path")); // or it would get another one's SET LOCAL
