@@ -63,6 +63,7 @@ public sealed class XaDatabase
         ReadPool = hasOneWriter ? new PoolQueue(new DriverPool(this, settings)) : Pool;
         Outcomes = local is null ? null : new OutcomeTable(this, local);
         IsOnePhase = Outcomes is not null;
+        Sessions.Guard = (dialect as IGuardedDialect)?.CreateGuard(this);
     }
 
     /// <summary>
@@ -134,6 +135,20 @@ public sealed class XaDatabase
     /// </summary>
     public bool UseDriverCommands { get => field && Outcomes is null; init; } =
         AppContext.TryGetSwitch("Ccr.Resources.Xa.UseDriverCommands", out bool isOn) && isOn;
+
+    /// <summary>
+    /// The entries of the setting Ccr:AcceptedRisks, with commas between them. AddCcr sets it for its own databases.
+    /// </summary>
+    /// <exception cref="ArgumentException">An entry is unknown.</exception>
+    public string AcceptedRisks
+    {
+        get => Risks.ToString();
+        set => Risks = RiskList.Of(value).Complaint is { } complaint
+            ? throw new ArgumentException(complaint, nameof(value))
+            : RiskList.Of(value);
+    }
+
+    internal RiskList Risks { get; private set; } = RiskList.None;
 
     internal ISessionDialect Engine { get; }
 

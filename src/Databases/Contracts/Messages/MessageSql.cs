@@ -89,6 +89,10 @@ internal abstract class MessageSql
 
     public abstract string Create(string definitions, bool hasSchema);
 
+    /// <summary>Returns why the creation of these tables would hide the application's, or null.</summary>
+    public virtual Task<string?> WhyHidingAsync(DbConnection connection, string[] tables, CancellationToken cancel) =>
+        Task.FromResult<string?>(null);
+
     /// <summary>
     /// Returns the SQL that adds a message. If the message has a key, the SQL first locks @lock. The last result row
     /// has the message's number. Its optional second column is 0 if no rollback to a savepoint can undo the message,
@@ -113,6 +117,9 @@ internal abstract class MessageSql
     /// <summary>Adds a row to the inbox, or returns false. It waits for a concurrent duplicate.</summary>
     public abstract Task<bool> TryAddToInboxAsync(
         DbConnection connection, string database, Parameter[] parameters, CancellationToken cancel);
+
+    /// <summary>Call it before acting on rows that were read. Throws while a replica may still lack them.</summary>
+    public virtual Task AwaitWritersAsync(DbConnection connection, CancellationToken cancel) => Task.CompletedTask;
 
     public abstract bool IsLockTimeout(DbException error);
 

@@ -22,4 +22,7 @@ internal sealed class SessionHints
         get => _readsSettings || _pins;
         set => _readsSettings = value;
     }
+
+    /// <summary>Null if the database's engine needs none.</summary>
+    public IBranchGuard? Guard { get; set; }
 }

@@ -8,6 +8,8 @@ namespace Ccr.Contract;
 /// <summary>Settings as people type them give the clean result, or an error with the right form.</summary>
 public sealed class TypedSettingsTests : IDisposable
 {
+    private const string WithoutTls = """ "Ccr": { "AcceptedRisks": ["etcd-without-tls"] } """;
+
     private readonly Scenario _scenario = new();
 
     public void Dispose() => _scenario.Dispose();
@@ -15,8 +17,11 @@ public sealed class TypedSettingsTests : IDisposable
     [Theory]
     [Trait("Category", "Integration")]
     [InlineData(""" "Cluster": false """, 2, "\"Etcd\": [")]
-    [InlineData(""" "Cluster": "shop" """, 0, "taken as etcd's host, shop:2379")]
-    [InlineData(""" "Cluster": { "Etcd": { "a": "db1" } } """, 0, "http://db1:2379")]
+    [InlineData($$""" "Cluster": "shop", {{WithoutTls}} """, 0, "taken as etcd's host, shop:2379")]
+    [InlineData($$""" "Cluster": { "Etcd": { "a": "db1" } }, {{WithoutTls}} """, 0, "http://db1:2379")]
+    [InlineData(""" "Cluster": "http://db1" """, 2, "add etcd-without-tls to the setting Ccr:AcceptedRisks")]
+    [InlineData(""" "Cluster": "http://db1", "Ccr": { "AcceptedRisks": ["no-tls"] } """, 2, "unknown entry 'no-tls'")]
+    [InlineData(""" "Cluster": "https://db1,http://localhost" """, 0, "https://db1:2379")]
     [InlineData(""" "Cluster": "" """, 0, "has no etcd")]
     [InlineData(""" "Cluster": { "Etcd": "", "Name": "shop" } """, 2, "has no etcd")]
     [InlineData(""" "Cluster": { "Etcd": [] } """, 0, "has no etcd")]
@@ -54,9 +59,11 @@ public sealed class TypedSettingsTests : IDisposable
 
     [Theory]
     [Trait("Category", "Integration")]
-    [InlineData("ccr-node --node a --data d --check-config --cluster shop", "A=1")]
-    [InlineData("ccr-manager --node a --data d --check-config --cluster shop", "A=1")]
-    [InlineData("ccr-location --node a --data d --check-config", "CCR_CLUSTER=shop")]
+    [InlineData("ccr-node --node a --data d --check-config --cluster shop --accepted-risks etcd-without-tls", "A=1")]
+    [InlineData(
+        "ccr-manager --node a --data d --check-config --cluster shop", "CCR_CCR__ACCEPTEDRISKS=etcd-without-tls")]
+    [InlineData(
+        "ccr-location --node a --data d --check-config --Ccr:AcceptedRisks etcd-without-tls", "CCR_CLUSTER=shop")]
     [InlineData("ccrctl cluster --cluster shop --config node.json", "A=1")]
     [InlineData("ccrctl cluster --config node.json", "CCR_CLUSTER=shop")]
     public async Task A_single_word_as_the_cluster_gets_a_warning(string command, string variable)
@@ -80,8 +87,9 @@ public sealed class TypedSettingsTests : IDisposable
     [InlineData("etcd.example")]
     public async Task A_cluster_that_is_clearly_an_address_is_accepted(string value)
     {
-        RunningProgram node =
-            _scenario.Start(["ccr-node", "--node", "a", "--data", "d", "--check-config", "--cluster", value]);
+        RunningProgram node = _scenario.Start(
+            $"ccr-node --node a --data d --check-config --cluster {value} --accepted-risks etcd-without-tls"
+                .Split(' '));
 
         Assert.True(await node.ExitCodeAsync() == 0, node.Output);
     }
