@@ -53,7 +53,7 @@ internal sealed class ForgottenCommits(Lane lane)
         if (_all.GetValueOrDefault((action, branch)) is { State: ForgottenState.Absent } absent)
         {
             ForgottenCommit returned = absent with { State = ForgottenState.Returned, Server = server };
-            Note(returned, returned.Participant, $"its branch of {action} waits for 'ccrctl resolve'", forced: true);
+            Note(returned, returned.Participant, $"its branch of {action} waits for an operator", forced: true);
         }
 
         return _all.GetValueOrDefault((action, branch))?.State;

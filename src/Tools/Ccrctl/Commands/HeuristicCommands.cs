@@ -176,7 +176,7 @@ internal static class HeuristicCommands
             confirmation.Require(
                 parse, context.Terminal,
                 $"If {manager.Identity.Node} has retired {node}, you are about to accept it again. Its unconfirmed "
-                + "commits then complete, unless you have forgotten their damage: those wait for 'ccrctl resolve'. "
+                + "commits then complete, unless you have forgotten their damage: those wait for your decision. "
                 + $"Otherwise you are about to accept a new log of {node}. The decisions in the old log can then no "
                 + "longer be queried, and its branches stay in doubt until an operator resolves them.",
                 node.Value, "reset");
