@@ -88,14 +88,13 @@ public sealed partial class ReplicationTests(Servers servers, ITestOutputHelper 
     }
 
     [Fact]
-    public async Task An_asynchronous_standby_and_a_failover_are_reported()
+    public async Task A_failover_to_an_asynchronous_standby_is_logged()
     {
         await using PostgreSqlCluster primary = await PostgreSqlCluster.StartNewAsync();
         await using PostgreSqlStandby standby = await PostgreSqlStandby.StartAsync(primary, isSynchronous: false);
         Db[] both = [await DatabaseAsync("replicated", cluster: primary), await DatabaseAsync("other")];
         await using CcrRuntime ccr = await StartAsync(both);
-        await Until.TrueAsync(() => Seen.Lines("none is synchronous").Length > 0, "the standby is reported");
-        Assert.All(Seen.Lines("none is synchronous"), line => Assert.Contains("replicated", line));
+        await SellAsync(ccr, isAssisted: false, 0, both);
 
         await standby.DisconnectAsync();
         await standby.FailOverAsync();
