@@ -96,7 +96,8 @@ internal sealed class Promotions(Deployment world, Promotion kind)
     {
         bool isDue = world.Scheduler.NowUs >= _dueUs;
         if (isDue && statement.Contains("COMMIT PREPARED", StringComparison.Ordinal) && _old is { } old
-            && server.Storage.Prepared is [var branch] && branch.Id >= old.NextId)
+            && server.Storage.Prepared is [var branch] && branch.Id >= old.NextId
+            && branch.Rows.Any(row => row.Table.Name == "effects"))
         {
             _hasLostBranch = true;
             world.Ledger.ExcuseAll();
