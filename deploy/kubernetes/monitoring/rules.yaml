@@ -354,6 +354,14 @@ spec:
             runbook: TROUBLESHOOTING.md#handler-hung
             runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#handler-hung{{ end }}"
 
+        - alert: CcrStandbyLeftOut
+          expr: ccr:problems{ccr_kind="standby-left-out"} > 0
+          labels: { severity: "{{ $labels.ccr_severity }}" }
+          annotations:
+            summary: "{{ $labels.ccr_node }}: Commits do not wait for a standby."
+            runbook: TROUBLESHOOTING.md#standby-left-out
+            runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#standby-left-out{{ end }}"
+
         - alert: CcrCheckFailed
           expr: ccr:problems{ccr_kind="check-failed"} > 0
           for: 2m

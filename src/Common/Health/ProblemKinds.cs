@@ -34,6 +34,7 @@ internal static class ProblemKinds
     public const string ConsumerWaiting = "consumer-waiting";
     public const string MessagesParked = "messages-parked";
     public const string HandlerHung = "handler-hung";
+    public const string StandbyLeftOut = "standby-left-out";
     public const string CheckFailed = "check-failed";
 
     /// <summary>Only 'ccrctl check --store' reports this kind, so it has no metric and no alert.</summary>
@@ -46,7 +47,7 @@ internal static class ProblemKinds
         PeerUnreachable, LogSpace, LogFull, DiskSpace, DiskFull, CertificateExpiry, ArtemisUnprotected,
         StoreUnreachable, StoreDegraded, TakeoverFailed, ServerLost, Draining, ManagerFailed, CheckFailed,
         ForeignBranches, TransactionsFailing, OutboxBacklog, DeadLetters, MessagesHeld, ConsumerWaiting, MessagesParked,
-        HandlerHung, PortUnreachable, CertificateRejected, Blocker,
+        HandlerHung, PortUnreachable, CertificateRejected, Blocker, StandbyLeftOut,
     ];
 
     /// <summary>True if a node with this problem cannot take new transactions.</summary>
@@ -56,12 +57,12 @@ internal static class ProblemKinds
     /// <summary>True if several parts of a node can notice the same problem. A report lists it once.</summary>
     public static bool IsShared(string kind) =>
         kind is DatabaseUnreachable or PeerUnreachable or DiskSpace or DiskFull or StoreUnreachable
-            or PreparedBranches or ForeignBranches or TransactionsFailing
+            or PreparedBranches or ForeignBranches or TransactionsFailing or StandbyLeftOut
             or OutboxBacklog or DeadLetters or MessagesHeld or MessagesParked;
 
     /// <summary>True if the subject is a database, a peer or a service.</summary>
     public static bool IsOfDatabaseOrPeer(string kind) => kind is DatabaseUnreachable or PeerUnreachable
-        or PreparedBranches or OrphanedBranches or ForeignBranches or TransactionsFailing;
+        or PreparedBranches or OrphanedBranches or ForeignBranches or TransactionsFailing or StandbyLeftOut;
 
     /// <summary>True for the kinds that a process finds in its own memory, and that no other replica can see.</summary>
     public static bool IsOfTransactions(string kind) =>

@@ -50,6 +50,7 @@ internal static class ProblemTable
         ConsumerWaiting = new(ProblemKinds.ConsumerWaiting, Warning, MessagesMs),
         MessagesParked = new(ProblemKinds.MessagesParked, Warning),
         HandlerHung = new(ProblemKinds.HandlerHung, Warning),
+        StandbyLeftOut = new(ProblemKinds.StandbyLeftOut, Warning),
         CheckFailed = new(ProblemKinds.CheckFailed, Unknown);
 
     /// <summary>The cases whose level differs from that of their kind.</summary>

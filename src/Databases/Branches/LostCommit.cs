@@ -35,6 +35,8 @@ internal sealed class LostCommit(XaBranch branch, OnePhaseResult commit, long se
         if (outcome == TransactionFate.Committed)
         {
             await Dialect.AwaitStandbysAsync(other, cancel).ConfigureAwait(false);
+            await (branch.TwoPhase!.HasConsequences ? branch.Where.Standbys : null).AwaitIfAnyAsync(other, cancel)
+                .ConfigureAwait(false);
         }
 
         // A pooler can change the server between two statements.

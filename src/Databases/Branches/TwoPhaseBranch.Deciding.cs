@@ -16,8 +16,19 @@ internal sealed partial class TwoPhaseBranch
         }
 
         await MarkAsync().ConfigureAwait(false);
-        OnePhaseResult result =
-            await Store.DecideAsync(Inner, _name, action, _use, cancellation).ConfigureAwait(false);
+        StandbyWatch.Wait wait = BeginWait();
+        DriverUse use = _use with
+        {
+            ReadsSenders = Database.Standbys is { MustAsk: true },
+            Pins = wait.IsExpected && Database.Sessions.Pins, // the other branches hold their locks during the wait
+        };
+        OnePhaseResult result = await Store.DecideAsync(Inner, _name, action, use, cancellation).ConfigureAwait(false);
+        result = await AfterCommitAsync(result, wait).ConfigureAwait(false);
+        if (use.Pins && result.Outcome == OnePhaseOutcome.Committed)
+        {
+            await Sql.TryExecuteAsync(Inner, "ROLLBACK").ConfigureAwait(false);
+        }
+
         Database.SawLossOf(result.Exception);
         result = result with { Refusal = AfterFailedEnd(result.Exception) ?? result.Refusal };
         if (result.IsDeclined)
@@ -45,7 +56,8 @@ internal sealed partial class TwoPhaseBranch
     protected override async Task<bool?> SettleAsync(Guid action, OutcomeQuestion question, CancellationToken cancel) =>
         Branch.Action?.AtManager.Standalone is { } identity
             ? await identity.SettleAsync(Database.Name, action).ConfigureAwait(false)
-            : await question.OpenAsync(cancel).UseAsync(other => Store.SettleAsync(other, action, cancel))
+            : await question.OpenAsync(cancel).UseAsync(
+                other => Database.Standbys.ConfirmAsync(other, Store.SettleAsync(other, action, cancel), cancel))
                 .ConfigureAwait(false);
 
     /// <summary>

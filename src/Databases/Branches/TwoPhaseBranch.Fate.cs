@@ -27,8 +27,13 @@ internal sealed partial class TwoPhaseBranch
     }
 
     private async ValueTask<AloneEnd> EndAloneAsync(
-        OnePhaseResult result, long sent, ServerLook? before, CancellationToken cancellation)
+        OnePhaseResult result, long sent, ServerLook? before, StandbyWatch.Wait wait, CancellationToken cancellation)
     {
+        if (HasConsequences && (result.Note.Xid != 0 || HasReceived))
+        {
+            result = await AfterCommitAsync(result, wait).ConfigureAwait(false);
+        }
+
         Branch.ServerIds = result.Note;
         Database.SawLossOf(result.Exception);
         result = result with { Refusal = AfterFailedEnd(result.Exception) ?? result.Refusal };
@@ -74,6 +79,7 @@ internal sealed partial class TwoPhaseBranch
         try
         {
             await Dialect.AwaitStandbysAsync(Inner, cancellation).ConfigureAwait(false);
+            await Database.Standbys.AwaitIfAnyAsync(Inner, cancellation).ConfigureAwait(false);
             return Client.BranchEnd.Committed;
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e) || e is OperationCanceledException)

@@ -63,8 +63,15 @@ internal sealed partial class TwoPhaseBranch(XaBranch branch, DriverUse use) : B
         }
 
         _name = _name is "" ? Dialect.NativeName(Branch.Name) : _name;
+        StandbyWatch.Wait wait = BeginWait();
         PrepareResult result = await Dialect
             .PrepareOwnAsync(Inner, _name, Branch.Mode, Database.Sessions, cancellation).ConfigureAwait(false);
+        if ((result.Vote == BranchVote.Ready || (result.Vote == BranchVote.NoChange && HasReceived))
+            && await AwaitStandbysAsync(wait, result.Senders, cancellation).ConfigureAwait(false) is { } error)
+        {
+            result = PrepareResult.Unknown(result.Note, Dialect.Translate(error), error);
+        }
+
         switch (result.Vote)
         {
             case BranchVote.Ready:
@@ -76,6 +83,7 @@ internal sealed partial class TwoPhaseBranch(XaBranch branch, DriverUse use) : B
                 await MarkAsync().ConfigureAwait(false);
                 return ApplicationVote.Ready(Branch.ServerIds.ToString());
             case BranchVote.NoChange:
+                Remember(commits: false, _name); // PostgreSQL has prepared it for a moment
                 await Branch.ReleaseAsync(isClean: true).ConfigureAwait(false);
                 return ApplicationVote.NoChange;
             case BranchVote.Refused:
@@ -92,8 +100,7 @@ internal sealed partial class TwoPhaseBranch(XaBranch branch, DriverUse use) : B
 
     public async ValueTask<DoneEnd> CommitAsync(CancellationToken cancellation)
     {
-        EndResult result =
-            await Dialect.EndPreparedAsync(Inner, _name, commits: true, _session, cancellation).ConfigureAwait(false);
+        EndResult result = await CommitPreparedAsync(cancellation).ConfigureAwait(false);
         DoneEnd end = result.End switch
         {
             BranchEnd.Done => DoneEnd.Committed,
@@ -121,6 +128,7 @@ internal sealed partial class TwoPhaseBranch(XaBranch branch, DriverUse use) : B
             : await Dialect.RollbackAsync(Inner, _name, cancellation).ConfigureAwait(false);
         if (Branch.Stage == BranchStage.Prepared && result.End == BranchEnd.Done)
         {
+            Remember(commits: false, _name);
             await Dialect.LookForKeptWritesAsync(Inner, cancellation).ConfigureAwait(false);
         }
 
@@ -150,10 +158,10 @@ internal sealed partial class TwoPhaseBranch(XaBranch branch, DriverUse use) : B
         }
 
         (long sent, ServerLook? before) = (Database.Time.GetTimestamp(), Database.Replicated?.Invoke());
-        DriverUse use = _use with { ReadsPosition = before is not null };
+        (DriverUse use, StandbyWatch.Wait wait) = (UseAlone(before), HasConsequences ? BeginWait() : default);
         OnePhaseResult result = await Dialect.CommitOnePhaseAsync(Inner, _name, Branch.Mode, use, cancellation)
             .ConfigureAwait(false);
-        return await EndAloneAsync(result, sent, before, cancellation).ConfigureAwait(false);
+        return await EndAloneAsync(result, sent, before, wait, cancellation).ConfigureAwait(false);
     }
 
     public override AloneEnd CommitAlone()
@@ -164,10 +172,11 @@ internal sealed partial class TwoPhaseBranch(XaBranch branch, DriverUse use) : B
         }
 
         (long sent, ServerLook? before) = (Database.Time.GetTimestamp(), Database.Replicated?.Invoke());
-        DriverUse use = _use with { ReadsPosition = before is not null, Blocks = true };
+        DriverUse use = UseAlone(before) with { Blocks = true };
+        StandbyWatch.Wait wait = HasConsequences ? BeginWait() : default;
         OnePhaseResult result = Blocking.Run(new ValueTask<OnePhaseResult>(
             Dialect.CommitOnePhaseAsync(Inner, _name, Branch.Mode, use)));
-        return Blocking.Run(EndAloneAsync(result, sent, before, CancellationToken.None));
+        return Blocking.Run(EndAloneAsync(result, sent, before, wait, CancellationToken.None));
     }
 
     public Task<Refusal?> CopyShownByAsync(Exception? error) =>

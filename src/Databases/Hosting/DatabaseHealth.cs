@@ -69,6 +69,12 @@ internal sealed class DatabaseHealth(DatabaseSet databases, WorkerParts parts, b
         }
 
         Report(findings, name, server.Worker.Ages.Look(shown));
+        if (!isAdopted && server.Database is SqlDatabase { Standbys: { } watch } sql)
+        {
+            await sql.RefreshStandbysAsync(isWanted: true, cancel).ConfigureAwait(false);
+            AddStandbys(findings, name, watch);
+        }
+
         if (!isAdopted && shown.Any(ForeignBranchWatch.IsOld))
         {
             IReadOnlyList<OrphanDetails> locks = await server.Database.OrphansAsync(cancel).ConfigureAwait(false);
@@ -81,6 +87,20 @@ internal sealed class DatabaseHealth(DatabaseSet databases, WorkerParts parts, b
             {
                 AddUnreachable(findings, name, UnreachableAdvice.NoAnswer(name, why));
             }
+        }
+    }
+
+    /// <summary>A loss is reported from here until the manager has recorded it.</summary>
+    private static void AddStandbys(HealthFindings findings, string name, StandbyWatch watch)
+    {
+        if (watch.Problem is { } problem)
+        {
+            findings.Add(problem);
+        }
+
+        if (watch.Ended.FindLoss() is { } loss)
+        {
+            findings.Add(ProblemTable.HeuristicDamage.Of(name, loss.Text, findings.Ccrctl("list --held")));
         }
     }
 

@@ -61,7 +61,10 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
     public async Task<IReadOnlyList<string>> FinishAsync(bool isLast, CancellationToken enough)
     {
         // A dead process's PREPARE may still be on its way: its log is left for good only after the second look.
-        RecoveryWait recovery = new(_databases!, _registry!, _around!.Time, untilSettled: isLast && IsAdopted);
+        RecoveryWait recovery = new(_databases!, _registry!, _around!.Time, untilSettled: isLast && IsAdopted)
+        {
+            IsLast = isLast,
+        };
         IReadOnlyList<string> left = await recovery.FinishAsync(() => IsOver, enough).ConfigureAwait(false);
         _isLeftClean = isLast && left.Count == 0;
         if (_isLeftClean && !IsAdopted && !_isOneMissing)

@@ -7,12 +7,25 @@ namespace Ccr.Resources.Databases;
 internal sealed class RecoveryWait(
     DatabaseSet databases, DatabaseRegistry registry, TimeProvider time, bool untilSettled)
 {
+    /// <summary>True if the manager stops next, and may leave its slot free.</summary>
+    public bool IsLast { get; init; }
+
     /// <summary>Returns a message for each database in which prepared branches may be left.</summary>
     public async Task<IReadOnlyList<string>> FinishAsync(Func<bool> isOver, CancellationToken timeout)
     {
         string?[] left = await Task.WhenAll(
             databases.All.Select(one => FinishAsync(one.Definition.Name, isOver, timeout))).ConfigureAwait(false);
         return isOver() ? [] : [.. left.OfType<string>()];
+    }
+
+    /// <summary>Nobody recovers a free slot, so a failover must not bring back one of its branches.</summary>
+    private static async Task<string?> AwaitStandbysAsync(DatabaseServer server, CancellationToken timeout)
+    {
+        Task wait = server.Database is SqlDatabase { Standbys.IsAsynchronous: true } sql
+            ? sql.ScanDurablyAsync(timeout)
+            : Task.CompletedTask;
+        await wait.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return wait.IsCompletedSuccessfully ? null : $"The standbys of {server.Definition.Name} may lack its commits.";
     }
 
     private async Task<string?> FinishAsync(string name, Func<bool> isOver, CancellationToken timeout)
@@ -52,7 +65,7 @@ internal sealed class RecoveryWait(
                 bool isClean = server.Worker is { OwnAtLastScan: 0, Unreachable: null } && server.IsIdle;
                 if (isClean && (!untilSettled || server.Worker.IsSettled))
                 {
-                    return null;
+                    return IsLast ? await AwaitStandbysAsync(server, timeout).ConfigureAwait(false) : null;
                 }
 
                 left = $"{name} has prepared branches that cannot be ended yet.";

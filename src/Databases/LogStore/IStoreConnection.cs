@@ -15,6 +15,9 @@ internal interface IStoreConnection : IDisposable
     bool TryWrite(StoreSql sql, BatchWrite write, CancellationToken cancel) =>
         Run(sql.Write(write), row => 0, cancel, write.State).Count > 0;
 
+    /// <inheritdoc cref="StoreConnection.WriteReplicated"/>
+    bool WriteReplicated(Func<bool> write, ServerState server, CancellationToken cancel) => write();
+
     /// <inheritdoc cref="StoreConnection.ReadOrigin"/>
     string ReadOrigin(CancellationToken cancel);
 }

@@ -66,7 +66,10 @@ internal sealed class SlotTable(
         row => 0, cancel);
 
     /// <summary>Replaces a row, unless it has changed since it was read. The position stays.</summary>
-    public bool TryTake(SlotRow seen, SlotRow taken, CancellationToken cancel) => Update(
+    public bool TryTake(SlotRow seen, SlotRow taken, CancellationToken cancel) =>
+        _writer.WriteReplicated(() => Take(seen, taken, cancel), Server, cancel);
+
+    private bool Take(SlotRow seen, SlotRow taken, CancellationToken cancel) => Update(
         $"log_id = '{taken.Log}', epoch = {taken.Epoch}, mark = {taken.Mark}, first_position = {taken.FirstPosition}, "
         + $"status = '{SlotRow.Taken}', origin = '{taken.Origin}', owner = '{taken.Owner}', "
         + $"direct = {(taken.IsDirect ? 1 : 0)}, resources = '{SlotRow.TextOf(taken.Resources)}', "
@@ -86,7 +89,8 @@ internal sealed class SlotTable(
         .Count > 0;
 
     /// <summary>False when the row has another mark or another position.</summary>
-    public bool TryWrite(BatchWrite write, CancellationToken cancel) => _writer.TryWrite(_sql, write, cancel);
+    public bool TryWrite(BatchWrite write, CancellationToken cancel) =>
+        _writer.WriteReplicated(() => _writer.TryWrite(_sql, write, cancel), Server, cancel);
 
     /// <summary>Changes nothing but the beat. False when the row has another mark.</summary>
     public bool TryConfirm(string node, long mark, CancellationToken cancel) =>

@@ -40,6 +40,9 @@ internal sealed partial class StoreDatabases
 
     public XaDialect StoreDialect => _options.Kinds.Find(_store.Kind)!.Dialect;
 
+    /// <summary>Null unless the store's engine reports its standbys.</summary>
+    public StandbyWatch? Standbys => field ??= Catalog.StandbysOf(StoreName, StoreDialect);
+
     /// <summary>The <see cref="Fingerprint"/> of each database, when it was last reached.</summary>
     public IReadOnlyDictionary<string, string> Places => All.ToDictionary(one => one.Name, PlaceOf);
 

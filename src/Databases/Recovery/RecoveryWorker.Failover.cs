@@ -48,6 +48,7 @@ internal sealed partial class RecoveryWorker
                 await LookAsync(sql, stop).ConfigureAwait(false);
             }
 
+            await (Watched?.RefreshStandbysAsync(isWanted: false, stop) ?? Task.CompletedTask).ConfigureAwait(false);
             if (database is SqlDatabase server && server.TakeWalWarning())
             {
                 DatabasesLog.WalFunctionsRejected(parts.Logger, name);
@@ -67,6 +68,7 @@ internal sealed partial class RecoveryWorker
     private async Task LookAsync(SqlDatabase sql, CancellationToken stop)
     {
         sql.Failovers.Postpone(sql.Started);
+        sql.Standbys?.IsDeclaredLossless |= IsDeclared;
         using Deadline deadline = new(DatabaseLimits.ConnectTimeout, parts.Time, stop);
         if (await sql.UseAsync(
                 connection => sql.Failovers.LookAsync(connection, IsDeclared, deadline.Token), deadline.Token)
@@ -83,7 +85,7 @@ internal sealed partial class RecoveryWorker
 
     /// <summary>
     /// Determines the outcome of a branch that is missing after a failover. The branch's transaction ID is valid on a
-    /// new timeline if the failover has lost nothing.
+    /// new timeline if the failover has lost nothing, or if the new server is known to have got the branch.
     /// </summary>
     private async Task<TransactionFate> ResolveDoubtAsync(PendingOrder order, CancellationToken stop)
     {
@@ -92,7 +94,8 @@ internal sealed partial class RecoveryWorker
         if (Watched is { } sql)
         {
             await LookAsync(sql, stop).ConfigureAwait(false);
-            timeline = sql.Failovers.Follow(timeline);
+            await sql.RefreshStandbysAsync(isWanted: false, stop).ConfigureAwait(false);
+            timeline = sql.Failovers.Follow(sql.Standbys?.Ended.KeptOn(order.Branch.Action) ?? timeline);
         }
 
         TransactionFate outcome = timeline == order.Note.Timeline

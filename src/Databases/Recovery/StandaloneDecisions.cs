@@ -40,7 +40,8 @@ internal sealed class StandaloneDecisions(SqlDatabase sql)
                 return null;
             }
 
-            if (await sql.Store!.SettleAsync(connection, action, cancel).ConfigureAwait(false))
+            if (await sql.Standbys.ConfirmAsync(connection, sql.Store!.SettleAsync(connection, action, cancel), cancel)
+                .ConfigureAwait(false))
             {
                 return true;
             }

@@ -1,5 +1,6 @@
 using System.Data.Common;
 using Ccr.Resources.Databases;
+using Ccr.Resources.Xa;
 
 namespace Ccr.Messaging;
 
@@ -28,7 +29,8 @@ public sealed class Inbox : ICcrInbox
         InboxKeeper inbox = (await _runtime.PartsAsync(cancellationToken).ConfigureAwait(false)).Messages!.Inbox!;
         await inbox.ProvideAsync(cancellationToken).ConfigureAwait(false);
         MessageDatabase database = inbox.Database;
-        DbConnection connection = await _runtime.OpenAsync(database.Name, cancellationToken).ConfigureAwait(false);
+        XaConnection connection = await _runtime.OpenAsync(database.Name, cancellationToken).ConfigureAwait(false);
+        connection.Branch.TwoPhase?.HasReceived = true; // also for a duplicate, whose first row may not be replicated
         try
         {
             return await database.Statements.TryAddToInboxAsync(

@@ -1,6 +1,7 @@
 using System.Data.Common;
 using Ccr.Client;
 using Ccr.Resources.Databases;
+using Ccr.Resources.Xa;
 using Microsoft.Extensions.Logging;
 
 namespace Ccr.Messaging;
@@ -361,6 +362,10 @@ internal sealed class OutboxRelay
         List<OutboxRow> fitting = OutboxPass.Fitting(chosen);
         await Table.ReadBodiesAsync(connection, fitting, stop).ConfigureAwait(false);
         fitting.RemoveAll(row => row.Body is null); // discarded or sent since the page was read
+
+        // A sweep can read a row while its writer still waits for the standbys.
+        await (pass.IsSweep && fitting.Count > 0 ? Database.Application.Standbys : null)
+            .AwaitIfAnyAsync(connection, stop).ConfigureAwait(false);
         Delivered result = await _delivery.SendAsync(fitting, stop).ConfigureAwait(false);
 
         // Marking costs a statement. So a new row that only waits for its key is not marked, if a scan of the databases

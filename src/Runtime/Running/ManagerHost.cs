@@ -73,6 +73,7 @@ internal sealed partial class ManagerHost : IManagerHost, IAsyncDisposable
     {
         (database.Host, database.SessionTag) = (this, MayBeAbsent ? _setup.Recovery.SessionTag : null);
         database.Replicated = () => _setup.Recovery.Catalog.ReplicatedOf(database.Name);
+        database.Standbys = _setup.Recovery.Catalog.StandbysOf(database.Name, database.TwoPhase);
     }
 
     public Outcome? OutcomeOf(ManagerIdentity manager, AtomicActionId action) =>

@@ -102,7 +102,7 @@ internal sealed class ReplicaHealth(CcrSetup setup, SlotRunner? runner, RunningC
                 await consumers.CheckAsync(ofConsumers, stop).ConfigureAwait(false);
                 Publish(slot, [
                     .. problems, .. (runner.Store as SqlSlotStore)?.SharedProblems ?? [], .. Unreachable(),
-                    .. ConsumerEntries.Of(ofConsumers.ToReport()),
+                    .. ConsumerEntries.Of(ofConsumers.ToReport()), .. setup.Recovery.Catalog.StandbyProblems,
                 ]);
             }
         }

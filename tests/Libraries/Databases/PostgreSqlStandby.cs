@@ -14,12 +14,32 @@ public sealed class PostgreSqlStandby : IAsyncDisposable
     private string Port => _primary.Port.ToString(CultureInfo.InvariantCulture);
 
     /// <summary>Copies the cluster, and returns when the copy is streaming.</summary>
-    public static async Task<PostgreSqlStandby> StartAsync(PostgreSqlCluster primary, bool isSynchronous = true)
+    public static Task<PostgreSqlStandby> StartAsync(PostgreSqlCluster primary, bool isSynchronous = true) =>
+        StartAsync(primary, isSynchronous, ["-h", primary.SocketFolder, "-p", $"{primary.Port}"]);
+
+    /// <summary>The same for an asynchronous standby with a name, which streams from another port.</summary>
+    /// <param name="primary">The cluster.</param>
+    /// <param name="name">Its application name.</param>
+    /// <param name="port">A port on loopback that leads to the cluster.</param>
+    /// <param name="slot">The name of its new replication slot, or null.</param>
+    public static Task<PostgreSqlStandby> StartAsync(PostgreSqlCluster primary, string name, int port, string? slot) =>
+        StartAsync(
+            primary, isSynchronous: false,
+            [
+                "-d", $"host=127.0.0.1 port={port} application_name={name}",
+                .. slot is null ? [] : (string[])["-C", "-S", slot],
+            ]);
+
+    private static async Task<PostgreSqlStandby> StartAsync(
+        PostgreSqlCluster primary, bool isSynchronous, string[] source)
     {
         PostgreSqlStandby standby = new(primary, await Scratch.MakeAsync("ccr-sb-"));
         await ServerProcess.RunAsync(
-            true, PostgreSqlPrograms.Find("pg_basebackup"), "-h", primary.SocketFolder, "-p", standby.Port, "-U", "ccr",
-            "-D", Path.Combine(standby._folder, "data"), "-R", "-N", "-c", "fast");
+            true,
+            [
+                PostgreSqlPrograms.Find("pg_basebackup"), .. source, "-U", "ccr",
+                "-D", Path.Combine(standby._folder, "data"), "-R", "-N", "-c", "fast",
+            ]);
         standby.Start(standby._folder, "");
         if (isSynchronous)
         {
@@ -73,6 +93,6 @@ public sealed class PostgreSqlStandby : IAsyncDisposable
             Path.Combine(_folder, "log"), _folder, PostgreSqlPrograms.Find("postgres"), "-D",
             Path.Combine(_folder, "data"), "-k", sockets, "-p", Port, $"--listen_addresses={address}",
             "--max_prepared_transactions=300", "--max_connections=200", "--shared_buffers=32MB", "--lc_messages=C",
-            "--dynamic_shared_memory_type=mmap", "--fsync=off");
+            "--dynamic_shared_memory_type=mmap", "--fsync=off", "--wal_retrieve_retry_interval=200ms");
     }
 }

@@ -58,6 +58,8 @@ public sealed class XaDatabase
         Time = time ?? TimeProvider.System;
         Decider = new Decider(this);
         Choice = new DeciderChoice(this);
+        Repair = new FailoverRepair(this);
+        Standbys = dialect?.Standbys is { } sql ? new StandbyWatch(name, sql, () => Risks, Time) : null;
         bool hasOneWriter = local is { HasOneWriter: true };
         Pool = new PoolQueue(new DriverPool(this, settings, hasOneWriter));
         ReadPool = hasOneWriter ? new PoolQueue(new DriverPool(this, settings)) : Pool;
@@ -243,6 +245,11 @@ public sealed class XaDatabase
     }
 
     internal SessionHints Sessions { get; } = new();
+
+    /// <summary>Null unless the engine reports its standbys. An embedded manager shares it.</summary>
+    internal StandbyWatch? Standbys { get => Sessions.Standbys; set => Sessions.Standbys = value; }
+
+    internal FailoverRepair Repair { get; }
 
     /// <summary>Asks once, before the first branch begins.</summary>
     internal async ValueTask LookForPoolerAsync(DbConnection connection, CancellationToken cancel)

@@ -15,4 +15,13 @@ public readonly record struct DriverUse(bool Blocks, bool KeepsStatements)
 
     /// <summary>A one-phase commit also reads <see cref="OnePhaseResult.Position"/>, in the same statement.</summary>
     internal bool ReadsPosition { get; init; }
+
+    /// <summary>A commit also reads <see cref="OnePhaseResult.Senders"/>, in the same round trip.</summary>
+    internal bool ReadsSenders { get; init; }
+
+    /// <summary>A one-phase commit is flushed, whatever the session's settings say.</summary>
+    internal bool Flushes { get; init; }
+
+    /// <summary>An empty transaction follows the decision, so that a pooler keeps the session.</summary>
+    internal bool Pins { get; init; }
 }

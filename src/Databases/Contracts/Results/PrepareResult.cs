@@ -40,6 +40,9 @@ public readonly record struct PrepareResult(BranchVote Vote, BranchNote Note, Re
     /// <summary>With Ready: how the branch has to be ended on the same connection.</summary>
     internal PreparedSession Session { get; init; }
 
+    /// <inheritdoc cref="OnePhaseResult.Senders"/>
+    internal string? Senders { get; init; }
+
     internal static PrepareResult Ready(BranchNote note) => new(BranchVote.Ready, note, Refusal.None, null);
 
     internal static PrepareResult NoChange(BranchNote note) => new(BranchVote.NoChange, note, Refusal.None, null);

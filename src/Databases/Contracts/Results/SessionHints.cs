@@ -6,6 +6,9 @@ internal sealed class SessionHints
     private volatile bool _pins;
     private volatile bool _readsSettings;
 
+    /// <summary>Null unless the engine reports the positions of its standbys.</summary>
+    public StandbyWatch? Standbys { get; set; }
+
     /// <summary>True behind a pooler: a branch keeps its session between the two phases.</summary>
     public bool Pins
     {

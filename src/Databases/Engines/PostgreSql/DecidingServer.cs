@@ -12,6 +12,8 @@ internal sealed class DecidingServer
     private const string Savepoint = $"SAVEPOINT {DecisionTable.Savepoint}";
     private const string ShowStandbys = "SHOW synchronous_standby_names";
 
+    private const string ShowSenders = $"SELECT {PostgreSqlStandbys.Names}, {PostgreSqlStandbys.Senders}";
+
     /// <summary>Without standbys, every level but "off" has the same effect: it flushes the local WAL.</summary>
     private const string Flush = "SET LOCAL synchronous_commit = on";
 
@@ -29,29 +31,35 @@ internal sealed class DecidingServer
     {
         private readonly DbConnection _connection;
         private readonly CommitSender _sender;
-        private readonly bool _isShort, _isKept;
+        private readonly bool _isShort, _isKept, _readsSenders, _pins;
 
         /// <summary>Null if the standbys are not read.</summary>
         private readonly DecidingServer? _server;
 
-        public Commit(DecidingServer? server, DbConnection connection, bool keepsStatements)
+        public Commit(DecidingServer? server, DbConnection connection, DriverUse use)
         {
-            (_connection, _isKept) = (connection, keepsStatements && connection.CanCreateBatch);
+            (_connection, _isKept) = (connection, use.KeepsStatements && connection.CanCreateBatch);
+            (_readsSenders, _pins) = (use.ReadsSenders, use.Pins);
             _server = _isKept || !connection.CanCreateBatch ? null : server;
             _isShort = _server is { _hasNoStandbys: true };
             _sender = !_isKept && NpgsqlSession.Of(connection) is { } direct ? direct : new CommandSender();
         }
 
+        /// <inheritdoc cref="OnePhaseResult.Senders"/>
+        public string? Senders => _readsSenders ? _sender.Values[1] : null;
+
         public ValueTask RunAsync(Guid action, CancellationToken cancel)
         {
             ReadOnlySpan<CommitStatement> statements =
             [
+                new(_readsSenders ? ShowSenders : null) { HasRow = _readsSenders },
                 Savepoint,
                 _isShort ? Flush : null,
-                new(_server is null ? null : ShowStandbys) { HasRow = true },
+                new(_server is null || _readsSenders ? null : ShowStandbys) { HasRow = true },
                 _isKept ? new($"{FullHead}$1{FullTail}") { Parameter = action }
                     : new(_isShort ? ShortHead : FullHead, action.ToString(), _isShort ? ShortTail : FullTail),
                 "COMMIT",
+                _pins ? "BEGIN" : null,
             ];
             return _sender.SendAsync(_connection, statements, oneByOne: false, new(Blocks: false, _isKept), cancel);
         }
@@ -63,7 +71,7 @@ internal sealed class DecidingServer
         /// </summary>
         public bool Finish()
         {
-            bool hasNoStandbys = _server is not null && _sender.Values is [""];
+            bool hasNoStandbys = _server is not null && _sender.Values is ["", ..];
             _server?._hasNoStandbys = hasNoStandbys;
             return _isShort && !hasNoStandbys;
         }

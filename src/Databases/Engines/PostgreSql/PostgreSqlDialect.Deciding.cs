@@ -31,7 +31,7 @@ public sealed partial class PostgreSqlDialect
         bool isCommitted = false;
         try
         {
-            DecidingServer.Commit commit = new(server, connection, use.KeepsStatements);
+            DecidingServer.Commit commit = new(server, connection, use);
             bool mayMissStandbys;
             try
             {
@@ -43,12 +43,13 @@ public sealed partial class PostgreSqlDialect
                 mayMissStandbys = commit.Finish();
             }
 
+            string? senders = commit.Senders;
             if (mayMissStandbys)
             {
-                await PostgreSqlStandbys.AwaitAsync(connection, cancel).ConfigureAwait(false);
+                await PostgreSqlStandbys.AwaitAsync(connection, cancel, use.Pins).ConfigureAwait(false);
             }
 
-            return new OnePhaseResult(OnePhaseOutcome.Committed, note, Refusal.None, null);
+            return new OnePhaseResult(OnePhaseOutcome.Committed, note, Refusal.None, null) { Senders = senders };
         }
         catch (Exception e) when (isCommitted)
         {

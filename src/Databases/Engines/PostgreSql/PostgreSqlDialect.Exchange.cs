@@ -15,6 +15,8 @@ public sealed partial class PostgreSqlDialect
         private const string Prepare = "PREPARE TRANSACTION ";
         private const string Standbys = $", {PostgreSqlStandbys.Names}", Wal = $", {WritesEnd}";
 
+        private const string Flush = $", {PostgreSqlStandbys.Forced}";
+        private const string Receivers = $", {PostgreSqlStandbys.Senders}";
         private const string Settings = $"{Standbys}, current_user, session_user, "
             + "pg_catalog.current_setting('synchronous_commit'), pg_catalog.current_setting('client_min_messages')";
 
@@ -59,6 +61,14 @@ public sealed partial class PostgreSqlDialect
         /// <inheritdoc cref="OnePhaseResult.Position"/>
         internal long Position { get; private set; }
 
+        internal bool ReadsSenders { get; init; }
+
+        /// <inheritdoc cref="OnePhaseResult.Senders"/>
+        internal string? Senders { get; private set; }
+
+        /// <inheritdoc cref="DriverUse.Flushes"/>
+        internal bool Flushes { get; init; }
+
         /// <summary>BEGIN follows the order.</summary>
         internal bool Pins { get; init; }
 
@@ -86,9 +96,12 @@ public sealed partial class PostgreSqlDialect
             bool needsSavepoint = _sender is CommandSender && branch is not null && connection.CanCreateBatch
                 && string.CompareOrdinal(connection.ServerVersion, "18") >= 0;
             int columns = ReadsPosition ? 3 : Hints is null ? 0 : ReadsSettings ? 2 : 1;
+            string question = !Flushes && !ReadsSenders ? Questions[columns][_sender.Life == 0 ? 1 : 0] : string.Concat(
+                Questions[columns][0], Flushes ? Flush : "", ReadsSenders ? Receivers : "",
+                _sender.Life == 0 ? Server : "");
             ReadOnlySpan<CommitStatement> statements =
             [
-                new(Questions[columns][_sender.Life == 0 ? 1 : 0]) { HasRow = true },
+                new(question) { HasRow = true },
                 needsSavepoint ? "SAVEPOINT ccr" : null,
                 branch is null ? "COMMIT" : new CommitStatement(Prepare, branch),
                 Pins ? "BEGIN" : null,
@@ -105,6 +118,7 @@ public sealed partial class PostgreSqlDialect
             }
 
             (Life, _sender) = (sender.Life, null);
+            Senders = ReadsSenders ? values[Life == 0 ? ^3 : ^1] : null;
             if (Life == 0)
             {
                 long microseconds = long.Parse(values[^2]!, NumberStyles.HexNumber, CultureInfo.InvariantCulture);

@@ -56,6 +56,8 @@ public sealed partial class PostgreSqlDialect
         }
     }
 
+    internal override StandbySql Standbys => PostgreSqlPositions.Instance;
+
     internal override Task AwaitStandbysAsync(DbConnection connection, CancellationToken cancel) =>
         PostgreSqlStandbys.AwaitIfAnyAsync(connection, cancel);
 

@@ -12,10 +12,7 @@ public sealed partial class PostgreSqlDialect
                current_setting('synchronous_commit'), current_setting('fsync'), pg_is_in_recovery(),
                current_setting('is_superuser') = 'on' OR pg_has_role(current_user, 'pg_read_all_stats', 'USAGE'),
                current_setting('track_activities'), current_setting('full_page_writes'),
-               current_user::text, current_database()::text, current_setting('synchronous_standby_names') <> '',
-               EXISTS (SELECT FROM pg_replication_slots WHERE slot_type = 'physical' AND NOT temporary) OR EXISTS (
-                   SELECT FROM pg_stat_replication r JOIN pg_stat_activity a USING (pid)
-                   WHERE a.datid IS NULL AND r.state IS DISTINCT FROM 'backup')
+               current_user::text, current_database()::text
         """;
 
     // Where this database decides for others, the manager asks its table before it rolls one of these back, and clears
@@ -31,8 +28,7 @@ public sealed partial class PostgreSqlDialect
 
     private sealed record Settings(
         int Version, int Prepared, string SynchronousCommit, string Fsync, bool IsStandby, bool SeesBackends,
-        string TrackActivities, string FullPageWrites, string Role, string Database, bool NamesStandbys,
-        bool HasStandbys);
+        string TrackActivities, string FullPageWrites, string Role, string Database);
 
     /// <inheritdoc/>
     public override async Task<IReadOnlyList<RegistrationFinding>> CheckAtRegistrationAsync(
@@ -108,15 +104,8 @@ public sealed partial class PostgreSqlDialect
 
         if (s.SynchronousCommit == "off")
         {
-            yield return new(false, "synchronous_commit is off: a confirmed one-phase commit may be lost in a crash of "
-                + "the machine. (Prepared branches are safe.) Switch it on for the roles that Ccr uses.");
-        }
-
-        if (s.HasStandbys && (!s.NamesStandbys || s.SynchronousCommit == "local"))
-        {
-            yield return new(false, "The server has standbys, and none is synchronous: a failover can lose the latest "
-                + "transactions here while other databases keep them. Set synchronous_standby_names, and "
-                + "synchronous_commit=on (docs/DBA.md).");
+            yield return new(false, "synchronous_commit is off: a crash may lose a confirmed transaction that has only "
+                + "this database, and no message or callback. Switch it on for the roles that Ccr uses.");
         }
 
         if (s.Fsync != "on" || s.FullPageWrites != "on")
@@ -134,6 +123,5 @@ public sealed partial class PostgreSqlDialect
 
     private static Settings ReadSettings(DbDataReader r) => new(
         (int)r.Number(0), (int)r.Number(1), r.Text(2), r.Text(3), r.GetBoolean(4), r.GetBoolean(5), r.Text(6),
-        r.Text(7),
-        r.Text(8), r.Text(9), r.GetBoolean(10), r.GetBoolean(11));
+        r.Text(7), r.Text(8), r.Text(9));
 }

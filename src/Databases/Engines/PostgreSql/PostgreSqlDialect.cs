@@ -61,6 +61,7 @@ public sealed partial class PostgreSqlDialect : XaDialect, ISessionDialect
             Hints = prepares ? hints : null,
             Pins = prepares && hints.Pins,
             ReadsSettings = prepares && hints.ReadsSettings,
+            ReadsSenders = prepares && hints.Standbys is { MustAsk: true },
         };
         try
         {
@@ -101,12 +102,22 @@ public sealed partial class PostgreSqlDialect : XaDialect, ISessionDialect
             return new OnePhaseResult(OnePhaseOutcome.RolledBack, default, why, null);
         }
 
-        Exchange exchange = new(connection) { ReadsPosition = use.ReadsPosition };
+        Exchange exchange = new(connection)
+        {
+            ReadsPosition = use.ReadsPosition,
+            ReadsSenders = use.ReadsSenders,
+            Flushes = use.Flushes,
+        };
         try
         {
             await exchange.RunAsync(branch: null, oneByOne: true, use, cancel).ConfigureAwait(false);
             exchange.Finish();
-            return new OnePhaseResult(OnePhaseOutcome.Committed, exchange.Note, Refusal.None, null);
+            return new OnePhaseResult(OnePhaseOutcome.Committed, exchange.Note, Refusal.None, null)
+            {
+                Life = exchange.Life,
+                Position = exchange.Position,
+                Senders = exchange.Senders,
+            };
         }
         catch (Exception thrown)
         {
@@ -169,7 +180,12 @@ public sealed partial class PostgreSqlDialect : XaDialect, ISessionDialect
                 await PostgreSqlStandbys.AwaitAsync(connection, cancel, exchange.Pins).ConfigureAwait(false);
             }
 
-            return PrepareResult.Ready(exchange.Note) with { Life = exchange.Life, Session = exchange.Session };
+            return PrepareResult.Ready(exchange.Note) with
+            {
+                Life = exchange.Life,
+                Session = exchange.Session,
+                Senders = exchange.Senders,
+            };
         }
         catch (Exception e)
         {
@@ -190,7 +206,7 @@ public sealed partial class PostgreSqlDialect : XaDialect, ISessionDialect
             .ConfigureAwait(false);
         return end.End switch
         {
-            BranchEnd.Done => PrepareResult.NoChange(note),
+            BranchEnd.Done => PrepareResult.NoChange(note) with { Senders = exchange.Senders },
             BranchEnd.Absent => PrepareResult.Refused(OverBefore, end.Exception),
             _ => PrepareResult.Unknown(note, end.Refusal, end.Exception!),
         };

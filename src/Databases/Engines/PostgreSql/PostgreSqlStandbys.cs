@@ -12,6 +12,19 @@ internal static class PostgreSqlStandbys
     /// <summary>An expression for the names of the synchronous standbys. It is empty if the server has none.</summary>
     public const string Names = "pg_catalog.current_setting('synchronous_standby_names')";
 
+    /// <inheritdoc cref="StandbySql.Senders"/>
+    public const string Senders = $"""
+        (SELECT concat({Life}, '/', {Waits}, '/', string_agg(concat(pid, state, sync_state, replay_lsn IS NULL), ','))
+            FROM pg_catalog.pg_stat_get_wal_senders())
+        """;
+
+    /// <summary>The server's start time. The text of a timestamp would depend on the session's settings.</summary>
+    public const string Life =
+        "pg_catalog.encode(pg_catalog.timestamptz_send(pg_catalog.pg_postmaster_start_time()), 'hex')";
+
+    /// <summary>An expression that is true if the session's commits wait for a standby.</summary>
+    public const string Waits = $"({Names} <> '' AND pg_catalog.current_setting('synchronous_commit') <> 'local')";
+
     /// <summary>
     /// An expression that is true if commits wait for every standby. Without the right pg_read_all_stats only the
     /// number of standbys can be seen. The functions take less time to plan than their views.

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Ccr.Client;
+using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
 
@@ -15,6 +16,8 @@ internal sealed class DatabaseCatalog(DatabasesOptions options) : IAsyncDisposab
 
     private readonly ConcurrentDictionary<DatabaseDefinition, SqlDatabase> _all = [];
     private readonly ConcurrentDictionary<string, SqlDatabase> _used = new(StringComparer.Ordinal);
+
+    private readonly ConcurrentDictionary<string, StandbyWatch> _standbys = new(StringComparer.Ordinal);
 
     public DatabasesOptions Options => options;
 
@@ -49,6 +52,16 @@ internal sealed class DatabaseCatalog(DatabasesOptions options) : IAsyncDisposab
             _used[database.Name] = database;
         }
     }
+
+    /// <summary>The standbys that are left out, as of the last readings.</summary>
+    public IEnumerable<HealthProblem> StandbyProblems => _standbys.Values.Select(one => one.Problem)
+        .OfType<HealthProblem>().OrderBy(one => one.Subject, StringComparer.Ordinal);
+
+    /// <summary>Transactions, recovery and the log share one watch. Null if the engine has none.</summary>
+    public StandbyWatch? StandbysOf(string name, XaDialect? dialect) => dialect?.Standbys is { } sql
+        ? _standbys.GetOrAdd(
+            name, _ => new(name, sql, options.Risks, Time) { IsDeclaredLossless = options.IsDeclaredLossless(name) })
+        : null;
 
     /// <inheritdoc cref="FailoverWatch.Replicated"/>
     public ServerLook? ReplicatedOf(string name) =>
@@ -87,6 +100,7 @@ internal sealed class DatabaseCatalog(DatabasesOptions options) : IAsyncDisposab
     public Task ForgetTenantsAsync(Func<DatabaseDefinition, bool> isUnused)
     {
         bool IsForgotten(DatabaseDefinition one) => options.IsTenant(one.Name) && isUnused(one);
+        _all.Keys.Where(IsForgotten).ToList().ForEach(one => _standbys.TryRemove(one.Name, out _));
         _all.Keys.Where(IsForgotten).ToList().ForEach(one => _all.TryRemove(one, out _));
         _used.Where(one => IsForgotten(one.Value.Definition)).ToList().ForEach(one => _used.TryRemove(one));
         return Drivers.ForgetAsync(IsForgotten);

@@ -14,7 +14,7 @@ internal sealed class SqlDatabase : IDatabase
     private readonly ConnectionPool _pool;
     private readonly BranchScanner _scanner;
     private readonly TimelineWatch _timeline;
-    private long _silentUntilMs;
+    private long _silentUntilMs, _refreshedStart;
     private int _isWalReported;
 
     /// <exception cref="DriverException">There is no such kind or driver. The message says what to do.</exception>
@@ -29,6 +29,7 @@ internal sealed class SqlDatabase : IDatabase
         };
         _scanner = new BranchScanner(_pool, _dialect, catalog.Time);
         Failovers = new FailoverWatch(_dialect, catalog.Time);
+        Standbys = catalog.StandbysOf(Name, _dialect);
         Store = _dialect.DecisionsOf(() => Connect(null));
         Decisions = Store is null ? null : new SqlDecisions(this, Store, catalog.SessionName);
     }
@@ -57,6 +58,9 @@ internal sealed class SqlDatabase : IDatabase
 
     public FailoverWatch Failovers { get; }
 
+    /// <summary>Null unless the engine reports its standbys.</summary>
+    public StandbyWatch? Standbys { get; }
+
     public IDecisionStore? Store { get; }
 
     public IDecisions? Decisions { get; }
@@ -83,16 +87,14 @@ internal sealed class SqlDatabase : IDatabase
         try
         {
             return await _pool.UseAsync(
-                c => commit
-                    ? _dialect.CommitPreparedAsync(c, name, cancel)
-                    : _dialect.RollbackPreparedAsync(c, name, cancel),
+                c => commit ? CommitAsync(c, name, cancel) : _dialect.RollbackPreparedAsync(c, name, cancel),
                 static end => end.End == Xa.BranchEnd.Unknown
                     && end.Exception is not DbException { SqlState.Length: 5 },
                 cancel).ConfigureAwait(false);
         }
         catch (Exception e) when (e is not OperationCanceledException || !cancel.IsCancellationRequested)
         {
-            return new EndResult(Xa.BranchEnd.Unknown, _dialect.Translate(e), e); // no connection could be opened
+            return new EndResult(Xa.BranchEnd.Unknown, _dialect.Translate(e), e); // no connection, or no standby
         }
     }
 
@@ -114,6 +116,7 @@ internal sealed class SqlDatabase : IDatabase
         {
             IReadOnlyList<PreparedBranch> shown = await _dialect.ScanAsync(connection, cancel).ConfigureAwait(false);
             await _dialect.AwaitStandbysAsync(connection, cancel).ConfigureAwait(false);
+            await Standbys.AwaitIfAnyAsync(connection, cancel).ConfigureAwait(false);
             return await _dialect.StartedAsync(connection, cancel).ConfigureAwait(false) == TimelineWatch.Of(connection)
                 ? shown
                 : throw new IOException("The server has changed during the scan.");
@@ -132,6 +135,21 @@ internal sealed class SqlDatabase : IDatabase
             return true;
         },
         cancel);
+
+    /// <summary>Reads the standbys of a server that has restarted, or is another one.</summary>
+    /// <param name="isWanted">Also reads them if the server is known to have some.</param>
+    /// <param name="cancel">Ends the wait.</param>
+    public async Task RefreshStandbysAsync(bool isWanted, CancellationToken cancel)
+    {
+        long started = Started;
+        if (Standbys is { } watch && ((watch.WasRead && started != Volatile.Read(ref _refreshedStart))
+            || (isWanted && (watch.HasStandbys || Failovers.Replicated is not null))))
+        {
+            await RunAsync(connection => watch.RefreshAsync(connection, cancel), cancel).ConfigureAwait(false);
+        }
+
+        Volatile.Write(ref _refreshedStart, started);
+    }
 
     public string? TakeWarning() => _timeline.TakeWarning();
 
@@ -180,6 +198,15 @@ internal sealed class SqlDatabase : IDatabase
         : _dialect.Translate(failure).Text;
 
     public Task CloseIdleAsync() => _pool.CloseRestingAsync();
+
+    /// <summary>The log forgets a commit that is confirmed, so a failover must not bring its branch back.</summary>
+    private async Task<EndResult> CommitAsync(DbConnection connection, string name, CancellationToken cancel)
+    {
+        EndResult end = await _dialect.CommitPreparedAsync(connection, name, cancel).ConfigureAwait(false);
+        await (end.End == Xa.BranchEnd.Done ? Standbys : null).AwaitIfAnyAsync(connection, cancel)
+            .ConfigureAwait(false);
+        return end;
+    }
 
     /// <summary>The connector is looked up each time, because that of a forgotten tenant is disposed of.</summary>
     private DbConnection Connect(string? database) =>

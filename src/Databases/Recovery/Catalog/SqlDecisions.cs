@@ -17,7 +17,7 @@ internal sealed class SqlDecisions(SqlDatabase database, IDecisionStore store, s
         database.UseAsync(c => store.RecordedIdentitiesAsync(c, name, cancel), cancel);
 
     public Task<bool> CommitsAsync(Guid action, CancellationToken cancel) =>
-        database.UseAsync(c => store.SettleAsync(c, action, cancel), cancel);
+        database.UseAsync(c => database.Standbys.ConfirmAsync(c, store.SettleAsync(c, action, cancel), cancel), cancel);
 
     public Task<string?> ClockAsync(CancellationToken cancel) =>
         database.UseAsync(c => store.ClockAsync(c, cancel), cancel);

@@ -60,8 +60,8 @@ internal sealed class TimelineWatch(XaDialect dialect)
         {
             Volatile.Write(ref _warning,
                 $"The server has changed from timeline {before} to {after}: a standby was promoted, or a backup was "
-                + "restored. Unless it was a synchronous standby, the latest transactions may be missing here and "
-                + "committed in other databases. Compare the data (docs/DBA.md).");
+                + "restored. Unless commits waited for that standby, the latest transactions may be missing here and "
+                + "committed in other databases (docs/DBA.md).");
         }
     }
 }

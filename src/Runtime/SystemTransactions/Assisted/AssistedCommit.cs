@@ -60,6 +60,11 @@ internal sealed class AssistedCommit(CcrTransactions owner, AssistedWork work, S
         }
 
         answer.Ended(outcome);
+        foreach ((XaDatabase database, Replication replication) in _vote?.Replications ?? [])
+        {
+            database.Repair.Add(owner.Client, new(work.Action.Id, _vote!.Name, outcome.IsCommitted, replication));
+        }
+
         if (outcome.IsCommitted && _vote is { OfOtherRoles.Count: > 0 })
         {
             owner.RoleBranches.Commit(_vote.OfOtherRoles);

@@ -38,6 +38,9 @@ internal sealed class AssistedVote(Guid action, int? connections, bool isDecided
     /// <summary>By database: the server's timeline when it showed them; 0 when it is not known.</summary>
     public Dictionary<string, int> Timelines { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>How far the branches in each database are replicated.</summary>
+    public Dictionary<XaDatabase, Replication> Replications { get; } = [];
+
     /// <summary>The branches that the drivers may not be allowed to commit.</summary>
     public HashSet<RoleBranch> OfOtherRoles { get; } = [];
 

@@ -58,6 +58,6 @@ internal sealed class LostDecision(CcrTransactions owner, AssistedWork work)
         }
     }
 
-    private Task<bool> SettleAsync() =>
-        _decider.Source.OpenConnectionAsync().UseAsync(connection => DecisionTable.SettleAsync(connection, work.Name));
+    private Task<bool> SettleAsync() => _decider.Source.OpenConnectionAsync().UseAsync(
+        other => _decider.Standbys.ConfirmAsync(other, DecisionTable.SettleAsync(other, work.Name), default));
 }

@@ -14,7 +14,8 @@ internal sealed partial class PreparedQuery
             {DecisionTable.DecideMany} FROM unnest($1) one (action) ON CONFLICT (action) DO NOTHING RETURNING action)
         {ListQuery}
         UNION ALL
-        SELECT NULL, set_config('idle_in_transaction_session_timeout', $2, true), action::text, NULL, NULL, NULL
+        SELECT NULL, set_config('idle_in_transaction_session_timeout', $2, true), action::text, NULL, NULL, NULL,
+            NULL
         FROM proposed
         """;
 
@@ -66,7 +67,6 @@ internal sealed partial class PreparedQuery
             }
 
             Blocking.Run(Sql.CommitAsync(_connection!, "COMMIT", CancellationToken.None, blocks: true));
-            Array.ForEach(ready, vote => vote.Decision = AssistedDecision.Committed);
         }
         catch (DbException e) when (_connection is { } connection && XaDialect.IsAnswer(e, connection))
         {
@@ -86,6 +86,10 @@ internal sealed partial class PreparedQuery
             AwaitStandbys(); // a COMMIT without rows has not waited for them
         }
 
+        // The decisions stay unknown if this fails. A database without a branch has not shown its receivers.
+        Blocking.Run((_senders is null ? database.Standbys : null).AwaitIfAnyAsync(_connection!, default));
+        AwaitOtherStandbys(round);
+        Array.ForEach(ready, vote => vote.Decision = AssistedDecision.Committed);
         RecordTimeline(round);
     }
 

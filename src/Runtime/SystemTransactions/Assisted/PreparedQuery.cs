@@ -23,7 +23,7 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
     private const string ListQuery = $"""
         SELECT gid, transaction::text, (SELECT pg_snapshot_xmax(pg_current_snapshot())::text),
             pg_postmaster_start_time(), {PostgreSqlStandbys.Names} <> '',
-            NULLIF(pg_get_userbyid(ownerid), current_user)::text
+            NULLIF(pg_get_userbyid(ownerid), current_user)::text, {PostgreSqlStandbys.Senders}
         FROM ({Prepared}) prepared
         """;
 
@@ -45,6 +45,8 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
     private long _usedAt;
     private long _serverStart;
     private bool _needsStandbys;
+    private string? _senders;
+    private StandbyWatch.Wait _wait;
 
     /// <summary>The database's name.</summary>
     public string Database => database.Name;
@@ -68,6 +70,7 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
             _response is null ? (_listCommand ??= CreateCommand(ListQuery)).ExecuteReader() : TakeResponse(),
             round, []));
         AwaitStandbys();
+        AwaitOtherStandbys(round);
         RecordTimeline(round);
     }
 
@@ -144,6 +147,16 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
         }
     }
 
+    /// <summary>Waits for the standbys that the server does not wait for, if it has shown a branch.</summary>
+    private void AwaitOtherStandbys(AssistedRound round)
+    {
+        Replication replication = Blocking.Run(_wait.EndAsync(_connection!, _senders, CancellationToken.None));
+        foreach (AssistedVote vote in round.Votes.Where(one => one.Found[Database].Count > 0))
+        {
+            vote.Replications[database] = replication;
+        }
+    }
+
     private bool IsAssumedAlive =>
         _connection is { State: ConnectionState.Open } && time.GetElapsedTime(_usedAt) <= AssumeAliveFor;
 
@@ -187,7 +200,7 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
     private void Read(DbDataReader response, AssistedRound round, HashSet<string> decided)
     {
         round.Forget(Database);
-        (_serverStart, _needsStandbys) = (0, false);
+        (_serverStart, _needsStandbys, _senders, _wait) = (0, false, null, database.Standbys?.Begin() ?? default);
         using (DbDataReader rows = response)
         {
             while (rows.Read())
@@ -217,7 +230,7 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
                 uint.Parse(row.GetString(1), CultureInfo.InvariantCulture),
                 ulong.Parse(row.GetString(2), CultureInfo.InvariantCulture)));
             _serverStart = _serverStart != 0 ? _serverStart : PostgreSqlDialect.LifeOf(row, 3);
-            _needsStandbys = row.GetBoolean(4);
+            (_needsStandbys, _senders) = (row.GetBoolean(4), row.GetString(6));
             if (!row.IsDBNull(5))
             {
                 vote.OfOtherRoles.Add(new RoleBranch(database, gid, row.GetString(5)));

@@ -13,10 +13,7 @@ internal static class SetupScripts
         -- The server needs one prepared transaction for each connection of Ccr.
         -- Raise the setting on the standbys first. It needs a restart.
         --   ALTER SYSTEM SET max_prepared_transactions = 200;
-        -- With a standby, commits must also wait for it:
-        --   ALTER SYSTEM SET synchronous_standby_names = 'ANY 1 (*)';
-        -- With Patroni, run neither line. Set max_prepared_transactions and
-        -- synchronous_mode with patronictl edit-config.
+        -- With Patroni, set it with patronictl edit-config instead.
         DO $$ BEGIN
             IF current_setting('max_prepared_transactions') = '0' THEN
                 RAISE WARNING 'Ccr needs max_prepared_transactions above 0.' USING
@@ -62,7 +59,8 @@ internal static class SetupScripts
             {PostgreSqlStore.Tables};
             {(messages ? DefinitionsOf(new PostgreSqlMessages()) : "")}
             GRANT USAGE ON SCHEMA ccr TO {role};
-            {grants}GRANT pg_read_all_stats TO {role};
+            {grants}-- Ccr reads other sessions, and the positions of standbys.
+            GRANT pg_read_all_stats TO {role};
 
             {PostgreSqlSettings}
             """;

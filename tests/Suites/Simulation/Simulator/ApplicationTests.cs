@@ -10,6 +10,7 @@ public sealed class ApplicationTests
     [
         "told Committed", "told RolledBack", "told Unknown", "retry", "message delivered", "failover", "restore",
         "clone", "statements for standalone branches", "fault StandbyStall", "snapshot", "fault Promotion",
+        "fault StandbyLeaves", "fault AsynchronousPromotion",
         .. Enum.GetValues<Fault>().Select(fault => $"fault {fault}"),
     ];
 

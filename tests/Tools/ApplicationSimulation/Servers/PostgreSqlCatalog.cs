@@ -14,7 +14,7 @@ internal static class PostgreSqlCatalog
     private static readonly string ServerState = new PostgreSqlStore().ServerState;
 
     public static string Simplify(string sql) => PostgreSqlLocks.Simplify(sql)
-        ?? sql.Replace(ServerState, "server_state()", StringComparison.Ordinal)
+        ?? ModelStandbys.Simplify(sql).Replace(ServerState, "server_state()", StringComparison.Ordinal)
             .Replace(PostgreSqlDialect.LookQuery, $"SELECT {Look} FROM server_look", StringComparison.Ordinal)
             .Replace(PostgreSqlDialect.WritesEnd, "writes_end()", StringComparison.Ordinal)
             .Replace(OidReservation.Query, "SELECT lo_create(0)", StringComparison.Ordinal)
@@ -34,7 +34,7 @@ internal static class PostgreSqlCatalog
         "server_version_num" => "150000",
         "max_prepared_transactions" => "100",
         "server_encoding" => "UTF8",
-        "ccr.volume" => "",
+        "ccr.volume" or "role" => "",
         "port" => $"{server.Port}",
         "lock_timeout" or "statement_timeout" or "idle_in_transaction_session_timeout" => "0",
         _ => throw new NotSupportedException($"There is no setting {name}."),
@@ -95,7 +95,9 @@ internal static class PostgreSqlCatalog
                 null,
             "age" or "pg_advisory_xact_lock_shared" => 0L,
             "server_state" => $"{server.Started.Ticks}/{Values.Text(WaitsForAll(server))}/f/"
-                + $"{Values.Text(server.HasStandby)}/{StandbyNames(server)}",
+                + $"{Values.Text(StandbyNames(server).Length > 0)}/{StandbyNames(server)}",
+            "senders" or "server_timeline" or "standby_positions" => ModelStandbys.Call(server, name),
+            "pg_sleep" => session.Pause(TimeSpan.FromMilliseconds(Values.Number(a[0]))),
             "writes_end" => WritesEnd(session),
             "lo_create" => throw session.Error(ErrorCode.Denied),
             "lock_keys" => PostgreSqlLocks.LockKeys(session, Values.Text(a[0])!),
@@ -107,12 +109,12 @@ internal static class PostgreSqlCatalog
     private static bool WaitsForAll(Server server) => server is { HasStandby: true, HasSecondStandby: false };
 
     private static string StandbyNames(Server server) =>
-        server.HasSecondStandby ? "walreceiver@,walreceiver@" : server.HasStandby ? "walreceiver@" : "";
+        string.Join(',', Enumerable.Repeat("walreceiver@", server.Standbys));
 
     private static object?[] LookAt(Server server) =>
     [
         $"{server.SystemId}", server.Started, $"{server.Timeline:X8}", server.Replicated, server.Replayed,
-        server.HasSecondStandby ? 2L : server.HasStandby ? 1L : 0L, server.HasStandby, WaitsForAll(server),
+        (long)server.Standbys, server.HasStandby, WaitsForAll(server),
         $"{server.Started.Ticks}", StandbyNames(server),
     ];
 

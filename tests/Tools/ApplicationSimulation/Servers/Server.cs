@@ -57,6 +57,12 @@ internal sealed class Server(string host, string database, bool isPostgreSql, IS
     /// <summary>It has another standby, for which no commit waits.</summary>
     public bool HasSecondStandby { get; init; }
 
+    /// <summary>Its asynchronous standby, if it has no synchronous one.</summary>
+    public AsynchronousStandby? Follower { get; set; }
+
+    /// <summary>The number of connected standbys.</summary>
+    public int Standbys => HasSecondStandby ? 2 : HasStandby || Follower is { IsConnected: true } ? 1 : 0;
+
     /// <summary>The end of the WAL that the synchronous standby has.</summary>
     public long Replicated => (_standby ?? Storage).Position;
 
@@ -145,6 +151,9 @@ internal sealed class Server(string host, string database, bool isPostgreSql, IS
 
         Start();
     }
+
+    /// <summary>A server that shows other files, for a check.</summary>
+    public Server With(Storage files) => new(host, database, isPostgreSql, clock) { Storage = files };
 
     /// <summary>Starts a copy of its files on another machine.</summary>
     public Server Clone(string address, int port = 5432) => new(address, database, isPostgreSql, clock)

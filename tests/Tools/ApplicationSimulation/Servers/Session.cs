@@ -141,6 +141,15 @@ internal abstract class Session(Server server)
         }
     }
 
+    /// <summary>The request's next statement runs after this time.</summary>
+    public object? Pause(TimeSpan time)
+    {
+        Request request = Running!;
+        Action wake = _afterStandby = () => _ = request;
+        server.Clock.Schedule(time, () => (ReferenceEquals(_afterStandby, wake) ? this : null)?.EndStandbyWait());
+        return null;
+    }
+
     /// <summary>The client has closed its connection. A statement that waits does not notice that.</summary>
     public void Disconnect()
     {
@@ -225,6 +234,7 @@ internal abstract class Session(Server server)
         _afterStandby = finish;
         server.Storage.Position++;
         _ = server.IsStandbyStalled || FinishCommit();
+        server.Follower?.Ship();
     }
 
     private bool FinishCommit()

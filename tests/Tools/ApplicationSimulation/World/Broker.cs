@@ -10,7 +10,9 @@ internal sealed class Broker(Deployment world)
 {
     private const string Reliable = "queue", Unreliable = "webhook";
 
-    private int _delaysLeft = world.Plan is { Scenario: Scenario.Ordinary, Trap: Trap.None, Services: null } ? 7 : 0;
+    private int _delaysLeft =
+        world.Plan is { Scenario: Scenario.Ordinary, Trap: Trap.None, Services: null, Replication: null } ? 7 : 0;
+
     private string? _delayedId;
     private long _troubleUntilUs;
     private bool _isSilent;

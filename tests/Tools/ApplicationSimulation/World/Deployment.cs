@@ -24,6 +24,7 @@ internal sealed class Deployment : IServerClock
         (Plan, Transcript) = (Plan.Draw(seed, Random, hasServices), new Transcript(Scheduler, isWritten));
         (Ledger, Faults) = (new Ledger(Scheduler.Fail), new Faults(this));
         Promotions = Plan.Promotion is { } promotion ? new Promotions(this, promotion) : null;
+        Failovers = Plan.Replication is { } replication ? new AsynchronousFailovers(this, replication) : null;
         Servers = [.. Plan.Databases.Select(CreateServer)];
         _sizes = Plan.Applications.ToDictionary(one => one, one => one.Replicas);
         Switchboard.Instance = Network = new Switchboard(Scheduler, Random)
@@ -47,6 +48,8 @@ internal sealed class Deployment : IServerClock
     public Faults Faults { get; }
 
     public Promotions? Promotions { get; }
+
+    public AsynchronousFailovers? Failovers { get; }
 
     /// <summary>In the order of the plan's databases. A clone comes last.</summary>
     public List<Server> Servers { get; }
@@ -132,6 +135,7 @@ internal sealed class Deployment : IServerClock
     {
         _hasCalledOperator |= !replica.IsStaging && CallsForOperator.Contains(id.Id);
         Promotions?.Logged(id.Id);
+        Failovers?.Logged(id.Id);
         Transcript.Count($"log event {id.Id} {id.Name}");
         Transcript.Explain(replica.Name, $"# {id.Id} {text}");
     }
@@ -164,6 +168,7 @@ internal sealed class Deployment : IServerClock
             + "CREATE TABLE accounts (id int PRIMARY KEY, balance int); INSERT INTO accounts VALUES (1, 0)",
             new Dictionary<string, object?>()));
         session.Terminate();
+        Failovers?.Follow(server);
         return server;
     }
 }

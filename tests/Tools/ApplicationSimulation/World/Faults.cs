@@ -45,6 +45,11 @@ internal sealed class Faults(Deployment world)
             return promotions.AtStatement(link, request, execute);
         }
 
+        if (world.Failovers is { } failovers)
+        {
+            return failovers.AtStatement(replica, link, request, execute);
+        }
+
         if (_traps.AtStatement(replica, link, request, execute) is { } trapped)
         {
             world.Transcript.Count($"trap {world.Plan.Trap}");

@@ -20,6 +20,9 @@ internal sealed record Call(int Number, List<Server> Writes)
 
     /// <summary>True if its work calls all services, waits for no lock, and never fails on purpose.</summary>
     public bool IsPlain { get; set; }
+
+    /// <summary>True if it waits for no asynchronous standby, because it has one database and no message.</summary>
+    public bool MayBeLost { get; set; }
 }
 
 internal sealed record Attempt(Call Call, long Number)
@@ -58,6 +61,10 @@ internal sealed class Ledger(Action<string> fail)
     /// <summary>The attempts whose callers have been told of their commit.</summary>
     public List<Attempt> Returned =>
         [.. _calls.Where(call => call.Told == Told.Committed).Select(call => call.Attempts[^1])];
+
+    /// <summary>True if the files have this row of an attempt, committed or prepared.</summary>
+    public static bool IsKept(Storage files, long row) =>
+        files.Tables["effects"].Rows.GetValueOrDefault($"{row}") is { Committed: not null } or { Owner: not null };
 
     public Call Begin(List<Server> writes)
     {
@@ -113,9 +120,17 @@ internal sealed class Ledger(Action<string> fail)
             return;
         }
 
-        if (!message.IsDelivered && !IsCommitted(attempt))
+        // A failover can bring a branch back after its transaction has committed everywhere.
+        bool mayBeBack = attempt.Rows.Exists(one => one.Server is { Follower: not null, Timeline: > 1 });
+        if (!message.IsDelivered && !IsCommitted(attempt) && !mayBeBack)
         {
             fail($"Outbox: the message of {attempt} has arrived, and its effects are {Describe(attempt)}.");
+        }
+
+        if (attempt.Rows.Find(one => one.Server.Follower is { } standby && !IsKept(standby.Received, one.Id))
+            is { Server: { } server })
+        {
+            fail($"Replication: the message of {attempt} has arrived before the standby of {server.Host} had its row.");
         }
 
         if (message is { IsDelivered: false, Key: { } key })
@@ -165,7 +180,7 @@ internal sealed class Ledger(Action<string> fail)
 
     public void Check()
     {
-        foreach (Attempt attempt in _attempts.Skip(_excused))
+        foreach (Attempt attempt in _attempts.Skip(_excused).Where(one => !one.Call.MayBeLost))
         {
             (Call call, List<Effect?> effects) = (attempt.Call, EffectsOf(attempt));
             bool isLast = attempt == call.Attempts[^1], hasCommitted = effects.Contains(Effect.Committed);

@@ -20,7 +20,31 @@ internal static partial class OutcomeCheck
     public static Action? Before(Deployment world, Link link, Request request) =>
         Ending().Match(request.Text) is { Success: true } end
             ? () => Compare(world, link, end.Groups["name"].Value, commits: end.Groups["verb"].Value == "COMMIT")
+            : world.Failovers is { AwaitsAll: true } && request.Text.Contains("PREPARE ", StringComparison.Ordinal)
+            ? () => CheckForgetting(world)
             : null;
+
+    /// <summary>A decision has to stay while a standby has its branch prepared.</summary>
+    private static void CheckForgetting(Deployment world)
+    {
+        foreach (Transaction prepared in world.Servers.SelectMany(server => server.Follower!.Received.Prepared.Where(
+            one => server.Storage.CommittedIds.Contains(one.Id) && HasWritten(one))))
+        {
+            if (KindOf(prepared.Name!, world.Servers) is OutcomeKind.NoCommit)
+            {
+                world.Scheduler.Fail($"Replication: a standby has {prepared.Name} prepared, and its decision is gone.");
+            }
+        }
+    }
+
+    private static bool HasWritten(Transaction branch) => branch.Rows.Any(row => row.Table.Name != Storage.Locks);
+
+    private static OutcomeKind KindOf(string name, List<Server> servers)
+    {
+        PreparedBranch branch = StoreBranches.Named(name);
+        SlotRecords? slot = servers.Select(server => SlotOf(server, branch)).FirstOrDefault(one => one is not null);
+        return BranchOutcome.Of(branch.Managed!.Action, [branch], slot, DecisionsIn(servers)).Kind;
+    }
 
     private static void Compare(Deployment world, Link link, string name, bool commits)
     {
@@ -28,14 +52,24 @@ internal static partial class OutcomeCheck
         List<Server> servers = [.. world.Servers.Take(world.Plan.Databases.Count)];
         if (link.Session is not { IsClosed: false } || !servers.Contains(link.Server)
             || link.Server.Storage.Prepared.Find(one => one.Name == name) is not { } prepared
-            || prepared.Rows.All(row => row.Table.Name == Storage.Locks))
+            || !HasWritten(prepared))
         {
             return;
         }
 
-        PreparedBranch branch = StoreBranches.Named(name);
-        SlotRecords? slot = servers.Select(server => SlotOf(server, branch)).FirstOrDefault(one => one is not null);
-        OutcomeKind kind = BranchOutcome.Of(branch.Managed!.Action, [branch], slot, DecisionsIn(servers)).Kind;
+        if (commits && world.Failovers is { AwaitsAll: true }
+            && KindOf(name, servers.ConvertAll(one => one.With(one.Follower!.Received))) is OutcomeKind.NoCommit)
+        {
+            world.Scheduler.Fail($"Replication: {name} is committed before the standbys have its decision.");
+        }
+
+        // A standby that was left out can lose a decision, or bring back a branch whose decision is forgotten.
+        if (world.Failovers is { AwaitsAll: false })
+        {
+            return;
+        }
+
+        OutcomeKind kind = KindOf(name, servers);
         string end = commits ? "committed" : "rolled back";
         world.Transcript.Count($"outcome {kind}, {end}");
         if (commits ? kind is OutcomeKind.NoCommit or OutcomeKind.LostStart && world.Plan.Scenario != Scenario.Restore

@@ -66,6 +66,15 @@ internal sealed class Plan
         DecidesInLog = random.Chance(0.25);
     }
 
+    private Plan(Random random, Replication replication)
+    {
+        (Replication, Databases, Faults) = (replication, [new("orders", true), new("stock", true)], []);
+        Outbox = replication == World.Replication.Lagging && random.Chance(0.5) ? random.Pick(Databases).Name : null;
+        Applications = [new("shop", Databases, Outbox, random.Next(1, 4), [])];
+        DecidesInLog = random.Chance(0.4);
+        HasAgingDecisions = !DecidesInLog && Outbox is null;
+    }
+
     private Plan(Random random)
     {
         Scenario = random.Pick(Enum.GetValues<Scenario>());
@@ -97,6 +106,12 @@ internal sealed class Plan
 
     /// <summary>Null unless the seed's only faults are promotions in the middle of a commit.</summary>
     public Promotion? Promotion { get; }
+
+    /// <summary>Null unless the servers have asynchronous standbys, which are promoted.</summary>
+    public Replication? Replication { get; }
+
+    /// <summary>The date jumps at each second phase.</summary>
+    public bool HasAgingDecisions { get; }
 
     public List<DatabasePlan> Databases { get; }
 
@@ -134,7 +149,8 @@ internal sealed class Plan
 
     public override string ToString() =>
         Services is not null ? $"{Services}{(Scenario == Scenario.Failover ? "; Failover" : "")}" :
-        $"{(Promotion is null ? Scenario : $"Promotion of {Promotion}")}"
+        (Replication is not null ? $"{Replication} standbys" : Promotion is null ? $"{Scenario}"
+            : $"Promotion of {Promotion}")
         + $"{(HasLongOutage ? " with a long outage" : "")}: {Applications[0].Replicas} replicas, "
         + $"{string.Join(", ", Databases)}; {(DecidesInLog ? "the log decides" : "databases decide")}; "
         + (Outbox is null ? "no outbox" : $"with an outbox: {Outbox}") + (AwaitsCleanup ? "; awaits cleanup" : "")
@@ -144,6 +160,7 @@ internal sealed class Plan
     public static Plan Draw(int seed, Random random, bool hasServices) =>
         hasServices ? new Plan(random, new ServicePlan(seed, random))
         : seed % 13 == 0 ? new Plan(random, Enum.GetValues<Promotion>()[seed / 13 % 4])
+        : seed % 13 == 6 ? new Plan(random, seed / 13 % 3 == 2 ? World.Replication.Leaving : World.Replication.Lagging)
         : new Plan(random);
 
     /// <summary>True if the plan's description has each of the texts that commas separate.</summary>

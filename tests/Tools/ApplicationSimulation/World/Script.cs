@@ -32,8 +32,9 @@ internal sealed class Script(Deployment world)
     {
         Deployment world = new(seed, hasServices, isWritten);
         world.Transcript.Explain("plan", $"{world.Plan}");
-        world.Transcript.Count(
-            $"scenario {world.Plan.Services?.Scenario ?? world.Plan.Promotion ?? (Enum)world.Plan.Scenario}");
+        Enum scenario = world.Plan.Services?.Scenario ?? world.Plan.Promotion ?? world.Plan.Replication
+            ?? (Enum)world.Plan.Scenario;
+        world.Transcript.Count($"scenario {scenario}");
         try
         {
             world.Scheduler.Run(new Script(world).RunAsync);
@@ -80,9 +81,10 @@ internal sealed class Script(Deployment world)
             await AwaitAsync("Liveness", WhyUnsettled, RecoveryUs);
         }
 
-        if (world.Promotions is { } promotions)
+        if (world.Promotions is not null || world.Failovers is not null)
         {
-            await AwaitAsync("Promotion", () => promotions.WhyUnreported, RecoveryUs);
+            await AwaitAsync(
+                "Promotion", () => world.Promotions?.WhyUnreported ?? world.Failovers?.WhyUnreported, RecoveryUs);
         }
 
         if (services is not null && !world.NeedsOperator)
@@ -116,7 +118,7 @@ internal sealed class Script(Deployment world)
     {
         switch (Plan.Scenario)
         {
-            case var _ when Plan.Promotion is not null:
+            case var _ when Plan.Promotion is not null || Plan.Replication is not null:
                 await PauseAsync(40 * Second);
                 break;
             case Scenario.Restore:

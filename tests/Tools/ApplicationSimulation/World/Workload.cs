@@ -27,7 +27,9 @@ internal sealed class Workload(Deployment world, Replica replica, CcrRuntime ccr
             .ThenBy(_ => Random.Next())];
         List<Server> writes = [.. opened.Where((_, i) => i == 0 || Random.Chance(0.92)).Select(world.ServerOf)];
         bool sends = writes.Exists(one => one.Database == world.Plan.Outbox) && Random.Chance(0.7);
-        return RunAsync(world.Ledger.Begin(writes), (attempt, cancel) => WorkAsync(attempt, opened, sends, cancel));
+        Call call = world.Ledger.Begin(writes);
+        call.MayBeLost = world.Failovers is not null && writes.Count == 1 && !sends;
+        return RunAsync(call, (attempt, cancel) => WorkAsync(attempt, opened, sends, cancel));
     }
 
     /// <summary>Runs the work in RunAsync, and records its attempts and what the caller is told.</summary>

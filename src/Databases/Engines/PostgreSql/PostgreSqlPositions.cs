@@ -1,0 +1,63 @@
+using System.Globalization;
+
+namespace Ccr.Resources.Xa;
+
+/// <summary>
+/// Reads the WAL positions of PostgreSQL's standbys. The functions take less time to plan than their views. A role
+/// without pg_read_all_stats sees only the process, the name and the database of a sender, and every slot.
+/// </summary>
+internal sealed class PostgreSqlPositions : StandbySql
+{
+    /// <summary>It calls each function that a reading needs, because a hosted server may reject any of them.</summary>
+    public const string TimelineQuery = $"""
+        SELECT CASE WHEN NOT pg_catalog.pg_is_in_recovery() THEN concat_ws('/', {Life}, system_identifier,
+            left(pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_flush_lsn()), 8),
+            coalesce(pg_catalog.pg_last_wal_replay_lsn() - '0/0', 0), (SELECT count(*) FROM {Slots})) END
+        FROM pg_catalog.pg_control_system()
+        """;
+
+    private const string Life = PostgreSqlStandbys.Life, Waits = PostgreSqlStandbys.Waits;
+    private const string Slots = "pg_catalog.pg_get_replication_slots()";
+
+    /// <summary>The application may have chosen a role with fewer rights.</summary>
+    private const string AsLogin = "SELECT concat(pg_catalog.set_config('role', NULL, true)";
+
+    /// <summary>
+    /// The number of a <see cref="ReceiverKind"/>. An archiver replays nothing, but a role without the right cannot see
+    /// that, so the usual ones are also known by name. If commits wait, an only receiver is the synchronous one.
+    /// </summary>
+    private const string Kind = $"""
+        CASE WHEN a.datid IS NOT NULL OR r.state IN ('startup', 'backup')
+                OR r.reply_time IS NOT NULL AND r.replay_lsn IS NULL OR a.application_name IN (
+                    'pg_basebackup', 'pg_receivewal', 'barman_receive_wal', 'barman_streaming_backup') THEN 0
+            WHEN r.state = 'catchup' THEN 1
+            WHEN {Waits} AND (r.sync_state = 'sync' OR count(*) OVER () = 1) THEN 2 ELSE 3 END
+        """;
+
+    public static PostgreSqlPositions Instance { get; } = new();
+
+    /// <summary>The slot of a physical standby follows the position that the standby has flushed.</summary>
+    public static string ReadingQuery { get; } = ReadingOf(
+        "pg_catalog.pg_current_wal_flush_lsn() - '0/0'", "s.slot_name", "coalesce(r.flush_lsn, s.restart_lsn) - '0/0'",
+        $"LEFT JOIN {Slots} s ON s.active_pid = r.pid");
+
+    public override string Senders => PostgreSqlStandbys.Senders;
+
+    public override string Timeline => $"{AsLogin}); {TimelineQuery}";
+
+    public override string HowToGrant => "Give the standby a replication slot, or grant pg_read_all_stats to the "
+        + "application's role ('ccrctl sql' prints the statement).";
+
+    public override string Reading(int pauseMs, bool hasPositions) => string.Create(
+        CultureInfo.InvariantCulture,
+        $"{AsLogin}{(pauseMs > 0 ? $", pg_catalog.pg_sleep({pauseMs} / 1000.0)" : "")}); "
+        + $"{(hasPositions ? ReadingQuery : ReadingOf("0", "NULL", "0", ""))}");
+
+    private static string ReadingOf(string flushed, string slot, string position, string slots) => $"""
+        SELECT concat_ws(chr(10), {PostgreSqlStandbys.Senders}, {flushed}, string_agg(line, chr(10))) FROM (
+            SELECT concat(r.pid, chr(9), a.application_name, chr(9), {slot}, chr(9), {Kind}, chr(9),
+                coalesce({position}, 0))
+            FROM pg_catalog.pg_stat_get_wal_senders() r LEFT JOIN pg_catalog.pg_stat_get_activity(NULL) a USING (pid)
+                {slots}) receivers (line)
+        """;
+}

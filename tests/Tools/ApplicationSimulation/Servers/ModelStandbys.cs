@@ -1,0 +1,36 @@
+using Ccr.Resources.Xa;
+
+namespace Ccr.ApplicationSimulation.Servers;
+
+/// <summary>The results of the queries of <see cref="PostgreSqlPositions"/>.</summary>
+internal static class ModelStandbys
+{
+    public static string Simplify(string sql) => sql
+        .Replace(PostgreSqlPositions.ReadingQuery, "SELECT standby_positions()", StringComparison.Ordinal)
+        .Replace(PostgreSqlPositions.TimelineQuery, "SELECT server_timeline()", StringComparison.Ordinal)
+        .Replace(PostgreSqlStandbys.Senders, "senders()", StringComparison.Ordinal)
+        .Replace(" / 1000.0)", ")", StringComparison.Ordinal);
+
+    public static string Call(Server server, string function)
+    {
+        server.Follower?.Ship();
+        string senders = $"{server.Started.Ticks}/{(server.HasStandby ? 't' : 'f')}/{new string('s', server.Standbys)}";
+        return function switch
+        {
+            "senders" => senders,
+            "server_timeline" =>
+                $"{server.Started.Ticks}/{server.SystemId}/{server.Timeline:X8}/{server.Replayed ?? 0}",
+            _ => string.Join('\n', [senders, $"{server.Storage.Position}", .. Receivers(server)]),
+        };
+    }
+
+    /// <summary>The position of a second standby cannot be read.</summary>
+    private static IEnumerable<string> Receivers(Server server)
+    {
+        (ReceiverKind Kind, long Position)[] all = server.Follower is { } follower
+            ? [(ReceiverKind.Asynchronous, follower.Received.Position)]
+            : [(ReceiverKind.Synchronous, server.Replicated), (ReceiverKind.Asynchronous, 0)];
+        return all.Take(server.Standbys)
+            .Select((one, process) => $"{process}\twalreceiver\t\t{(int)one.Kind}\t{one.Position}");
+    }
+}
