@@ -187,7 +187,7 @@ internal sealed class FailoverRepair(XaDatabase database)
         }
     }
 
-    /// <summary>Stands for the lost branches. It does nothing in the database, and ends with a heuristic hazard.</summary>
+    /// <summary>Stands for the lost branches. It runs no SQL, and ends with a heuristic hazard.</summary>
     private sealed record LostBranch(string Database, BranchId Branch, string Text) : IApplicationBranch
     {
         public string Note => "";

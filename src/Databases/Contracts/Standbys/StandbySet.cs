@@ -2,7 +2,7 @@ using Ccr.Protocol;
 
 namespace Ccr.Resources.Xa;
 
-/// <summary>The standbys of one primary that may be promoted, as its readings have shown them. It does no I/O.</summary>
+/// <summary>The standbys of one primary that may be promoted, as its readings show them. It does no I/O.</summary>
 internal sealed class StandbySet(string database, string howToGrant)
 {
     private readonly List<KnownStandby> _all = [];

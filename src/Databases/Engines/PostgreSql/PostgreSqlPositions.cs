@@ -45,8 +45,8 @@ internal sealed class PostgreSqlPositions : StandbySql
 
     public override string Timeline => $"{AsLogin}); {TimelineQuery}";
 
-    public override string HowToGrant => "Give the standby a replication slot, or grant pg_read_all_stats to the "
-        + "application's role ('ccrctl sql' prints the statement).";
+    public override string HowToGrant =>
+        "Give the standby a replication slot, or grant pg_read_all_stats to the application's role.";
 
     public override string Reading(int pauseMs, bool hasPositions) => string.Create(
         CultureInfo.InvariantCulture,

@@ -1,6 +1,6 @@
 namespace Ccr.ApplicationSimulation.Servers;
 
-/// <summary>A standby for which the server does not wait. It gets a copy of the files some time after a write.</summary>
+/// <summary>A standby that the server does not wait for. It gets a copy of the files some time after a write.</summary>
 internal sealed class AsynchronousStandby(Server primary, TimeSpan lag)
 {
     private long _shipped;
