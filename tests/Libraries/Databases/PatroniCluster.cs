@@ -4,26 +4,36 @@ using Npgsql;
 
 namespace Ccr.Databases.Testing;
 
-/// <summary>Three Patroni nodes with one synchronous standby, an etcd, and HAProxy in front.</summary>
+/// <summary>
+/// Three Patroni nodes with one synchronous standby, or two nodes in Patroni's default asynchronous mode. They have an
+/// etcd, and HAProxy in front.
+/// </summary>
 public sealed class PatroniCluster : IAsyncDisposable
 {
     private const int LimitMs = 180_000;
+
+    /// <summary>Each question costs Patroni a query.</summary>
+    private static readonly TimeSpan PollGap = TimeSpan.FromMilliseconds(500);
 
     private readonly LocalEtcd _etcd = new(members: 1);
     private readonly string _folder;
     private readonly List<PatroniNode> _nodes;
     private ServerProcess? _proxy;
 
-    private PatroniCluster(string folder) =>
-        (_folder, _nodes) = (folder, [.. Enumerable.Range(1, 3).Select(one => new PatroniNode($"node{one}", folder))]);
+    private PatroniCluster(string folder, bool isSynchronous)
+    {
+        _folder = folder;
+        _nodes = [.. Enumerable.Range(1, isSynchronous ? 3 : 2).Select(one => new PatroniNode($"node{one}", folder))];
+        _nodes.ForEach(node => node.Link = isSynchronous ? null : new TcpProxy(node.Port));
+    }
 
     /// <summary>HAProxy's port on loopback.</summary>
     public int Port { get; } = KeptPort.Take();
 
-    /// <summary>Returns when both standbys are streaming. The superuser is ccr, and no user needs a password.</summary>
-    public static async Task<PatroniCluster> StartAsync()
+    /// <summary>Returns when the standbys are streaming. The superuser is ccr, and no user needs a password.</summary>
+    public static async Task<PatroniCluster> StartAsync(bool isSynchronous = true)
     {
-        PatroniCluster cluster = new(await Scratch.MakeAsync("ccr-pt-"));
+        PatroniCluster cluster = new(await Scratch.MakeAsync("ccr-pt-"), isSynchronous);
         try
         {
             await cluster._etcd.StartAsync();
@@ -67,11 +77,42 @@ public sealed class PatroniCluster : IAsyncDisposable
         await SettleAsync();
     }
 
+    /// <summary>Delays the WAL on its way to the asynchronous standby, until the next failover.</summary>
+    public void DelayReplication(TimeSpan delay) => _nodes.ForEach(node => node.Link!.Delay = delay);
+
+    /// <summary>
+    /// Kills the primary's node with the WAL that is on its way, and adds a new node once the asynchronous standby is
+    /// promoted. The leader's key is deleted at once, instead of at the end of its lease.
+    /// </summary>
+    public async Task FailOverAsync()
+    {
+        PatroniNode primary = (await FindAsync("primary"))!;
+        primary.Link!.Shut();
+        primary.Dispose();
+        DelayReplication(TimeSpan.Zero);
+        using HttpClient http = new(new SocketsHttpHandler { UseProxy = false });
+        using StringContent key = new($$"""{"key": "{{Convert.ToBase64String("/service/shop/leader"u8)}}"}""");
+        using HttpResponseMessage deleted =
+            await http.PostAsync(new Uri($"http://127.0.0.1:{_etcd.Ports[0]}/v3/kv/deleterange"), key);
+        deleted.EnsureSuccessStatusCode();
+        await Until.TrueAsync(
+            async () =>
+            {
+                await Until.PassedAsync(PollGap);
+                return await FindAsync("primary") is not null;
+            },
+            "the standby is promoted", LimitMs);
+        primary.Link.Open();
+        primary.Replace(_etcd.Ports[0]);
+        await SettleAsync();
+    }
+
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         _proxy?.Dispose();
         _nodes.ForEach(node => node.Dispose());
+        _nodes.ForEach(node => node.Link?.Dispose());
         _etcd.Dispose();
         await ServerProcess.RunAsync(false, "rm", "-rf", _folder);
     }
@@ -110,10 +151,10 @@ public sealed class PatroniCluster : IAsyncDisposable
     private Task SettleAsync() => Until.TrueAsync(
         async () =>
         {
-            await Until.PassedAsync(TimeSpan.FromMilliseconds(500)); // each question costs Patroni a query
+            await Until.PassedAsync(PollGap);
             try
             {
-                return await FindAsync("sync") is not null
+                return await FindAsync(_nodes[0].Link is null ? "sync" : "replica") is not null
                     && await ScalarAsync("SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'")
                         == $"{_nodes.Count - 1}";
             }
@@ -123,6 +164,6 @@ public sealed class PatroniCluster : IAsyncDisposable
             }
         },
         () => string.Join(
-            '\n', _nodes.Select(node => node.LogTail).Prepend("the cluster has a primary and a synchronous standby")),
+            '\n', _nodes.Select(node => node.LogTail).Prepend("the cluster has a primary and its standbys")),
         TimeSpan.FromMilliseconds(LimitMs));
 }

@@ -4,7 +4,7 @@ using Ccr.Demo;
 
 namespace Ccr.Databases.Testing;
 
-/// <summary>One Patroni in synchronous mode, and the PostgreSQL server that it runs.</summary>
+/// <summary>One Patroni, and the PostgreSQL server that it runs.</summary>
 internal sealed class PatroniNode(string name, string folder) : IDisposable
 {
     private static readonly HttpClient Http =
@@ -17,6 +17,9 @@ internal sealed class PatroniNode(string name, string folder) : IDisposable
     public int Port { get; } = KeptPort.Take();
 
     public int ApiPort { get; } = KeptPort.Take();
+
+    /// <summary>Null in synchronous mode. Otherwise the other nodes stream from this one through it.</summary>
+    public TcpProxy? Link { get; set; }
 
     private string DataFolder => Path.Combine(folder, name);
 
@@ -43,7 +46,7 @@ internal sealed class PatroniNode(string name, string folder) : IDisposable
             bootstrap:
               initdb: [no-sync, locale: C, encoding: UTF8, auth: trust]
               dcs:
-                synchronous_mode: true
+                synchronous_mode: {Link is null}
                 ttl: 20
                 loop_wait: 2
                 retry_timeout: 9
@@ -56,7 +59,7 @@ internal sealed class PatroniNode(string name, string folder) : IDisposable
               data_dir: {DataFolder}
               pgpass: {DataFolder}.pgpass
               listen: 127.0.0.1:{Port}
-              connect_address: 127.0.0.1:{Port}
+              connect_address: 127.0.0.1:{Link?.Port ?? Port}
               basebackup: [no-sync, checkpoint: fast]
               remove_data_directory_on_diverged_timelines: true
               authentication:
@@ -100,6 +103,13 @@ internal sealed class PatroniNode(string name, string folder) : IDisposable
         {
             throw new InvalidOperationException(await response.Content.ReadAsStringAsync());
         }
+    }
+
+    /// <summary>Starts a killed node again, on an empty machine.</summary>
+    public void Replace(int etcdPort)
+    {
+        Directory.Delete(DataFolder, recursive: true);
+        Start(etcdPort);
     }
 
     /// <summary>Kills Patroni and its server, as the loss of their machine would.</summary>
