@@ -83,9 +83,9 @@ public sealed class StandbyWaitTests(Servers servers, ITestOutputHelper output) 
         Task sent = await HoldAsync(() => Task.Run(() => CommitAsync(ccr, "held")));
         await stock.AskAsync("UPDATE ccr.outbox SET retry_at = NULL, action = '', created_at = '2020-01-01'");
         bool hasCalled = false;
-        Task called = ccr.RunAsync(async _ =>
+        Task called = ccr.RunAsync(async cancel =>
         {
-            await InsertAsync(await ccr.OpenAsync("stock"), 1);
+            await InsertAsync(await ccr.OpenAsync("stock", cancel), 1);
             ccr.AfterCommit(() => hasCalled = true);
         });
         Task[] received = [ReceiveAsync(), ReceiveAsync()]; // one of them is a duplicate
@@ -175,10 +175,10 @@ public sealed class StandbyWaitTests(Servers servers, ITestOutputHelper output) 
         Link.Delay = TimeSpan.FromMilliseconds(20);
 
         await Task.WhenAll(Enumerable.Range(1, 8).Select(row => ccr.RunAsync(
-            async _ =>
+            async cancel =>
             {
-                await InsertAsync(await ccr.OpenAsync("orders"), row);
-                await ExecuteAsync(await ccr.OpenAsync("stock"), "UPDATE t SET id = id - 1 WHERE id < 0");
+                await InsertAsync(await ccr.OpenAsync("orders", cancel), row);
+                await ExecuteAsync(await ccr.OpenAsync("stock", cancel), "UPDATE t SET id = id - 1 WHERE id < 0");
             },
             new CcrRunOptions { RetriesMax = 0 })));
         Assert.True(await stock.HasAsync(-9));

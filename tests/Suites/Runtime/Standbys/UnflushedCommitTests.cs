@@ -31,9 +31,9 @@ public sealed class UnflushedCommitTests(Servers servers, ITestOutputHelper outp
         await server.StartAsync();
         Assert.Equal("3", await orders.AskAsync("SELECT count(*) FROM t WHERE id < 4"));
 
-        Task SellAsync(int row, Func<Task> then) => ccr.RunAsync(async _ =>
+        Task SellAsync(int row, Func<Task> then) => ccr.RunAsync(async cancel =>
         {
-            await InsertAsync(await ccr.OpenAsync("orders"), row);
+            await InsertAsync(await ccr.OpenAsync("orders", cancel), row);
             await then();
         });
     }
