@@ -40,7 +40,7 @@ public sealed class DatabaseFailoverTests(Servers servers, ITestOutputHelper out
     [InlineData("Ccr:FailoversLoseNothingIn=billing, Stock", true)]
     [InlineData("Ccr:FailoversLoseNothingIn=orders", false)]
     [InlineData("Ccr:FailoversLoseNothing=true", false)]
-    public async Task Several_standbys_need_the_declaration_and_the_start_says_so(string setting, bool isDeclared)
+    public async Task Several_standbys_need_the_declaration_to_prove_a_failover(string setting, bool isDeclared)
     {
         await using PostgreSqlCluster primary = await PostgreSqlCluster.StartNewAsync();
         await using PostgreSqlQuorum standbys = await PostgreSqlQuorum.StartAsync(primary);
@@ -52,7 +52,10 @@ public sealed class DatabaseFailoverTests(Servers servers, ITestOutputHelper out
         await primary.KillAsync();
         await standbys.PromoteAsync(0);
 
-        Assert.Equal(isDeclared, (await AlarmsAsync(stock)).Length == 0);
+        // This branch needs no such proof, because its process knows that the new server has replayed it.
+        Assert.Empty(await AlarmsAsync(stock));
+        Assert.Equal(isDeclared, Seen.Values(FailedOver, "Proof").Length > 0);
+        await AssertEndedAsync(1, isThere: true, orders, stock);
     }
 
     [Fact]
