@@ -27,7 +27,7 @@ public sealed class PreparedQueryTests(ScopeFixture fixture) : IClassFixture<Sco
     [Fact]
     public async Task The_server_is_asked_once_for_the_timeline_that_the_notes_hold()
     {
-        const string Asked = "pg_walfile_name";
+        const string Asked = "pg_walfile_name(pg_current_wal_insert_lsn";
 
         // A hosted server has no timeline, and logs the query once more with its error.
         (string timeline, int lines) = HostedPostgreSql.IsUsed ? ("0", 2) : ("+1", 1);
