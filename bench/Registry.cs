@@ -65,6 +65,7 @@ internal static class Registry
         new IdleBeforeBenchmark(),
         new HotRowBenchmark(),
         new StoreSwitchoverBenchmark(),
+        new StandbyBenchmark(),
         new RestartsBenchmark(),
         new LanguagesBenchmark(),
         new OutboxBenchmark(),
