@@ -96,7 +96,8 @@ public sealed partial class LibraryTests
         await using AtomicAction action = await fixture.Client.BeginAsync();
         using IDisposable entered = CcrAmbient.Enter(action);
         using TransactionScope scope = Scope();
-        Assert.Contains("use RunAsync instead of BeginAsync", Assert.Throws<InvalidOperationException>(connection.Open).Message);
+        Assert.Contains(
+            "use RunAsync instead of BeginAsync", Assert.Throws<InvalidOperationException>(connection.Open).Message);
     }
 
     [Fact]
