@@ -117,9 +117,10 @@ public sealed class EndpointTests(World world, ITestOutputHelper output) : Joini
 
         CcrException error = await Assert.ThrowsAnyAsync<CcrException>(() => CcrOf(shop).RunAsync(async _ =>
         {
-            await using Stream body = await ClientOf(shop).GetStreamAsync(new Uri(service.Urls.First()));
+            await using Stream body =
+                await ClientOf(shop).GetStreamAsync(new Uri(service.Urls.First()), CancellationToken.None);
             hasArrived.SetResult();
-            Assert.Equal("first", await new StreamReader(body).ReadToEndAsync());
+            Assert.Equal("first", await new StreamReader(body).ReadToEndAsync(CancellationToken.None));
         }));
 
         Assert.Contains("a driver's own connection", error.Message);
