@@ -52,7 +52,7 @@ public sealed class CheckpointServer : IAsyncDisposable
         _pipeline = new CheckpointPipeline(options, store, _jackets, _taker, scheduler);
         GroupBranches branches = new(store, CheckpointLock, _pipeline, options.Participants);
         bool isPart = options.Part is not null;
-        Lifecycle = new GroupLifecycle(options, final, scheduler, _backup, _doors, _home);
+        Lifecycle = new GroupLifecycle(options, store, final, scheduler, _backup, _doors, _home);
         _control = isPart ? null : new GroupControl(options.Folder, Lifecycle);
         _status = new StatusPublisher(options, isPart ? "part" : _backup is null ? "single" : "primary");
         _server = GroupServer.Start(
@@ -276,6 +276,6 @@ public sealed class CheckpointServer : IAsyncDisposable
         }
 
         (_options.Folder.MissedCheckpoint, _options.Folder.LastEnd) = (0, null);
-        _options.Folder.NoteCrashCodes(_options.Settings.CrashExitCodes);
+        _options.Folder.NoteCrashCodes(Lifecycle.CrashCodes);
     }
 }

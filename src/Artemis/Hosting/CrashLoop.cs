@@ -108,7 +108,7 @@ internal sealed partial class CrashLoop(GroupFolder folder, ILogger logger, Time
     private static partial void CrashLoopStartedAnew(ILogger logger, int count);
 
     /// <summary>After SIGTERM the door resets its connections, and removes the service address.</summary>
-    private async Task EndDoorAsync()
+    internal async Task EndDoorAsync()
     {
         const int SigTerm = 15;
         long began = time.GetTimestamp();

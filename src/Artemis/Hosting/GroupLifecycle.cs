@@ -5,11 +5,12 @@ namespace Ccr.Artemis;
 /// for the operator, or throws <see cref="CheckpointFailedException"/>.
 /// </summary>
 internal sealed class GroupLifecycle(
-    CheckpointServerOptions options, FinalCheckpoint final, CheckpointScheduler scheduler, BackupBranch? backup,
-    DoorSupervisor? doors, GroupHome? home)
+    CheckpointServerOptions options, GroupStore store, FinalCheckpoint final, CheckpointScheduler scheduler,
+    BackupBranch? backup, DoorSupervisor? doors, GroupHome? home)
 {
     private const int SigTerm = 15;
-    private const int Aborted = 128 + 6, Terminated = 128 + SigTerm;
+    private const int HungUp = 128 + 1, Interrupted = 128 + 2, Aborted = 128 + 6, Terminated = 128 + SigTerm;
+    private static readonly int[] Unrequested = [.. Enumerable.Range(1, 255).Except([HungUp, Interrupted, Terminated])];
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan TrialTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(90);
@@ -20,12 +21,22 @@ internal sealed class GroupLifecycle(
     private Task _requests = Task.CompletedTask;
     private volatile Task _partsEnded = Task.CompletedTask;
     private volatile bool _hasTerminatedSeveral;
+    private volatile bool _isInterrupted;
     private int _exitCode;
 
     /// <summary>Null unless the program is being ended on purpose.</summary>
     internal ProgramEnd? Planned { get; private set; }
 
+    /// <summary>Whether the program has ended in a way after which 'up' resumes it.</summary>
+    internal bool HasCrashed { get; private set; }
+
+    /// <summary>The exit codes that mean a crash if nobody has asked the program to end, or null.</summary>
+    internal int[]? CrashCodes => options.Settings.CrashExitCodes ?? (options.Settings.IsService ? Unrequested : null);
+
     private string Name => options.Folder.Name;
+
+    /// <summary>The operator has pressed Ctrl-C. If the program then fails, it is not restarted.</summary>
+    internal void Interrupt() => _isInterrupted = true;
 
     /// <summary>All participants know of the exit. Null: the server ends first.</summary>
     internal void Ended(ProgramExit? exit) => _ended.TrySetResult(exit);
@@ -45,8 +56,12 @@ internal sealed class GroupLifecycle(
         }
 
         int meaning = Planned == ProgramEnd.Exited && code == Terminated ? (_hasTerminatedSeveral ? 0 : code)
-            : !PartLimits.IsKilled(code) && options.Settings.CrashExitCodes?.Contains(code) == true ? Aborted
-            : code;
+            : PartLimits.IsKilled(code) ? code
+            : options.Settings.CrashExitCodes?.Contains(code) == true ? Aborted
+            : Planned is not null || CrashCodes?.Contains(code) != true || !HasStateToLose() ? code
+            : _isInterrupted ? Interrupted
+            : Aborted;
+        HasCrashed = Planned is null && PartLimits.IsKilled(meaning);
         return new ProgramExit(meaning) { Planned = Planned };
     }
 
@@ -100,6 +115,13 @@ internal sealed class GroupLifecycle(
                 + "and deletes its checkpoints. To go back to the last one instead, use "
                 + $"'ccrctl artemis restart {options.Folder.InShell}'.";
     });
+
+    /// <summary>
+    /// Without a checkpoint or a held response, a failure is a failed start. Reported as a crash, it would make the
+    /// backup resume the previous run.
+    /// </summary>
+    private bool HasStateToLose() =>
+        doors is not null || store.Read(state => state.Candidates.Any() || state.InDoubt.Any());
 
     private async Task<string> InTurnAsync(Func<Task<string>> request)
     {
@@ -159,7 +181,7 @@ internal sealed class GroupLifecycle(
         catch (TimeoutException)
         {
             Planned = how == ProgramEnd.Exited ? null : how;
-            options.Folder.NoteCrashCodes(options.Settings.CrashExitCodes);
+            options.Folder.NoteCrashCodes(CrashCodes);
             string late = _partsEnded.IsCompleted
                 ? $"The program, process {Processes().FirstOrDefault(pid)},"
                 : "A part on another node";

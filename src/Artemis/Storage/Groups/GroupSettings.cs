@@ -86,13 +86,16 @@ public sealed record GroupSettings
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     internal ProgramOrigin? Origin { get; init; }
 
-    /// <summary>The exit codes that mean a crash, in ascending order, or null.</summary>
+    /// <summary>The codes of --crash-exit-codes, in ascending order, or null.</summary>
     [JsonInclude]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     internal int[]? CrashExitCodes { get; init; }
 
     /// <summary>This node's own options of 'artemis up', or null. They are neither stored nor sent.</summary>
     internal GroupSettings? OwnOptions { get; init; }
+
+    /// <summary>Whether 'artemis up' has started the program, or serves it now.</summary>
+    internal bool IsService => CommandHash is not null || OwnOptions is not null;
 
     /// <summary>Null: this is no part.</summary>
     internal PartName? Part => Home is null ? null : new PartName(PartHost, PartTag);

@@ -1,5 +1,5 @@
 /*
- * The exit codes that mean a crash (--crash-exit-codes). The group's server lists them in a file, as "v1 ,1,70,".
+ * The exit codes that mean a crash under 'up'. The group's server lists them in a file, as "v1 ,1,70,".
  * It removes the file before it terminates the program, so that all processes can finish their shutdown.
  */
 #define _GNU_SOURCE

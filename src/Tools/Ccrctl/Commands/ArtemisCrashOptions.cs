@@ -10,7 +10,7 @@ internal sealed partial class ArtemisCrashOptions
 {
     public Option<string[]> Codes { get; } = new("--crash-exit-codes")
     {
-        Description = "exit codes that count as a crash, such as 1,70-79; by default only a signal is one",
+        Description = "the only exit codes that count as a crash, such as 1,70-79; by default all except 0",
         HelpName = "CODES",
     };
 

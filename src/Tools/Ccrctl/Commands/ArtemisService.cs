@@ -12,8 +12,9 @@ internal sealed class ArtemisService : IDisposable
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _cancelling;
     private readonly PosixSignalRegistration _terminate;
+    private readonly PosixSignalRegistration _interrupt;
     private readonly ProgramSignals _ignored = ProgramSignals.IgnoreReloads(hangUpToo: true);
-    private GroupLifecycle? _running;
+    private volatile GroupLifecycle? _running;
     private Task? _shutdown;
 
     public ArtemisService(Terminal terminal, CancellationToken cancellation)
@@ -27,11 +28,15 @@ internal sealed class ArtemisService : IDisposable
                 _shutdown ??= _running is null ? _cancelling.CancelAsync() : ShutDownAsync(_running);
             }
         });
+        _interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, _ => _running?.Interrupt());
     }
 
     public CancellationToken Cancellation => _cancelling.Token;
 
     public required CrashLoop CrashLoop { get; init; }
+
+    /// <summary>Whether the last step has ended with a crash of the program.</summary>
+    public bool HasCrashed { get; private set; }
 
     /// <summary>The program is about to be started.</summary>
     public void Launching(CheckpointServer server)
@@ -49,6 +54,7 @@ internal sealed class ArtemisService : IDisposable
     {
         lock (_lock)
         {
+            HasCrashed = _running is { HasCrashed: true };
             _running = null;
         }
 
@@ -59,6 +65,7 @@ internal sealed class ArtemisService : IDisposable
     public void Dispose()
     {
         _terminate.Dispose();
+        _interrupt.Dispose();
         _ignored.Dispose();
         _cancelling.Dispose();
     }

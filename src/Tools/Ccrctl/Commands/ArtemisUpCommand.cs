@@ -157,6 +157,7 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
             }
             else if (crashes.Count >= GroupFolder.CrashesMax)
             {
+                await (plan.Step == ServiceStep.Run ? service.CrashLoop.EndDoorAsync() : Task.CompletedTask);
                 return lastCrash!.Value;
             }
             else if (plan.Step == ServiceStep.Run && !anew && LostFiles(folder, plan.Settings) is { } why)
@@ -175,8 +176,7 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
                 continue;
             }
 
-            if (!PartLimits.IsKilled(exitCode)
-                && ArtemisRunCommands.SettingsOf(folder).CrashExitCodes?.Contains(exitCode) != true)
+            if (!service.HasCrashed)
             {
                 return exitCode;
             }
