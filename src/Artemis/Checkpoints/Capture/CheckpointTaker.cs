@@ -172,7 +172,7 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
         JacketConnection alone, FrozenGroup frozen, TimeSpan timeout, CancellationToken cancellation)
     {
         (HashSet<int> known, _lastFrozen) = (_lastFrozen, []);
-        if (!IsObserved || !known.Contains(alone.Pid) || !SandboxCheck.IsReady(alone.Pid))
+        if (!known.Contains(alone.Pid) || !SandboxCheck.IsReady(alone.Pid))
         {
             if (SandboxCheck.Objection(alone.Pid) is { } objection)
             {

@@ -24,7 +24,7 @@ internal sealed class SingleProcessFreeze(
         {
             Number = (ulong)frozen.Number,
             Flags = (frozen.Before is null ? PrepareFlags.Full : PrepareFlags.None)
-                | (ReadsFolders ? PrepareFlags.Group : PrepareFlags.None), // it is paused until they are read
+                | (ReadsFolders || !IsObserved ? PrepareFlags.Group : PrepareFlags.None), // it waits to be resumed
             StopTimeoutMs = (uint)timeout.TotalMilliseconds,
         };
         asked.Flags |= IsObserved ? PrepareFlags.Door : PrepareFlags.None;
@@ -59,7 +59,12 @@ internal sealed class SingleProcessFreeze(
                     case FrameType.Stopped:
                         frozen.AtMs = options.Time.GetUtcNow().ToUnixTimeMilliseconds();
                         stoodAt = Stopwatch.GetTimestamp() - ToTicks(frame.Progress.ElapsedNs);
-                        mayWait = ReadFiles(frame.Progress);
+                        if (!HasWaited)
+                        {
+                            CheckSandbox();
+                        }
+
+                        mayWait = ReadFiles(frame.Progress) || asked.Flags.HasFlag(PrepareFlags.Group);
                         break;
                     case FrameType.Tentative:
                         frozen.Progress = frame.Progress;
@@ -92,12 +97,17 @@ internal sealed class SingleProcessFreeze(
 
         HasWaited = true;
         await member.SendAsync(Frame.Of(FrameType.Look, asked, slab.Path)).ConfigureAwait(false);
-        if (SandboxCheck.ObjectionToProcess(member.Pid) is { } objection) // while the jacket works
+        CheckSandbox();
+        frozen.ScanDirectories(options);
+    }
+
+    /// <summary>The threads are paused, and the jacket works meanwhile.</summary>
+    private void CheckSandbox()
+    {
+        if (SandboxCheck.Objection(member.Pid) is { } objection)
         {
             throw new IOException(objection);
         }
-
-        frozen.ScanDirectories(options);
     }
 
     private async Task<Frame> NextAsync(bool hasStopped, CancellationToken limit, CancellationToken cancellation)

@@ -4,11 +4,14 @@ namespace Ccr.Artemis;
 
 /// <summary>
 /// Detects restrictions that a program has imposed on itself since its launch, and that a restart could not restore. It
-/// runs before each pause, and from outside: a sandbox may kill a process for an unexpected system call.
+/// runs from outside, and before the pause: a sandbox may kill a process for an unexpected system call. It runs again
+/// during the pause, because a thread may change its user for a single request.
 /// </summary>
 internal static class SandboxCheck
 {
     private const ulong TrapFilterTag = 716;
+    private const ulong Exiting = 4; // PF_EXITING
+    private const int FlagsField = 7, RssLimitField = 23; // of stat, counted from the name, which may contain spaces
 
     private static readonly string[] Namespaces = ["user", "mnt", "pid", "net", "ipc", "uts", "cgroup", "time"];
 
@@ -16,6 +19,11 @@ internal static class SandboxCheck
     [
         ("Uid", "its user ID"), ("Gid", "its group ID"), ("Groups", "its supplementary groups"),
         ("CapBnd", "its capability bounding set"),
+    ];
+
+    private static readonly (string File, string What)[] Confinements =
+    [
+        ("attr/current", "security label (AppArmor, SELinux)"), ("cgroup", "control group"),
     ];
 
     /// <summary>The filters that a program starts with: those of this process, and the launcher's.</summary>
@@ -27,12 +35,6 @@ internal static class SandboxCheck
     internal static string? Objection(int pid, int? init = null) =>
         ProcessStatus.Read($"/proc/{pid}") is { } program // else it has ended: others say so
             ? Objection(pid, program, Launcher.Of(init ?? program.Parent))
-            : null;
-
-    /// <summary>The same for a process whose threads <see cref="IsReady"/> has just checked.</summary>
-    internal static string? ObjectionToProcess(int pid) =>
-        ProcessStatus.Read($"/proc/{pid}") is { } program && Launcher.Of(program.Parent) is { } launcher
-            ? OfRights(program, launcher.Status) ?? OfPlaces($"/proc/{pid}", launcher)
             : null;
 
     /// <summary>The same for several: the first one that there is something against, with its name.</summary>
@@ -64,11 +66,8 @@ internal static class SandboxCheck
     /// </summary>
     internal static int HarmlessFilters(int pid, ProcessStatus status, int inherited)
     {
-        const int rssLimitField = 23; // counted from the name, which may contain spaces
         bool isTagged = status.Filters > inherited
-            && (ProcFiles.Text($"/proc/{pid}/stat") is not { Length: > 0 } stat // it has ended meanwhile
-                || ulong.Parse(stat[stat.LastIndexOf(')')..].Split(' ')[rssLimitField], CultureInfo.InvariantCulture)
-                    % 1024 == TrapFilterTag);
+            && (StatField($"/proc/{pid}", RssLimitField) ?? TrapFilterTag) % 1024 == TrapFilterTag;
         return isTagged ? inherited + 1 : inherited;
     }
 
@@ -108,15 +107,19 @@ internal static class SandboxCheck
     {
         string path = $"/proc/{pid}";
         int filters = HarmlessFilters(pid, program, launcher?.Status.Filters ?? InheritedFilters);
-        string? ofThreads = program.Threads == 1
-            ? OfThread(path, program, filters)
-            : ProcFiles.Threads(path).Select(one => OfThread(one, ProcessStatus.Read(one), filters)).FirstOrDefault(Is);
-        return ofThreads ?? (launcher is null ? null : OfRights(program, launcher.Status) ?? OfPlaces(path, launcher));
+        return program.Threads == 1
+            ? Of(path, program)
+            : ProcFiles.Threads(path).Select(one => Of(one, ProcessStatus.Read(one))).FirstOrDefault(Is);
+
+        string? Of(string thread, ProcessStatus? status) => OfFilters(thread, status, filters)
+            ?? (launcher is null || status is null
+                ? null
+                : OfRights(status, launcher.Status) ?? OfPlaces(thread, launcher) ?? OfConfinement(thread, launcher));
 
         static bool Is(string? why) => why is not null;
     }
 
-    private static string? OfThread(string path, ProcessStatus? thread, int inherited) =>
+    private static string? OfFilters(string path, ProcessStatus? thread, int inherited) =>
         thread?.Filters > inherited
             ? $"The program has installed a sandbox (seccomp; thread {Path.GetFileName(path)}). The filter might kill "
                 + "it during a checkpoint, and a restart could not restore the filter. Turn the sandbox off if the "
@@ -128,11 +131,11 @@ internal static class SandboxCheck
         foreach ((string line, string what) in Rights)
         {
             (string before, string now) = (launcher[line].Replace('\t', ' '), program[line].Replace('\t', ' '));
-            if (before != now)
+            if (before != now && program["State"] is not ['Z' or 'X', ..])
             {
-                return $"The program has changed {what} since it was started ({line}: '{before}', now '{now}'), "
-                    + "which a restart could not restore. Start 'artemis run' itself with the final credentials "
-                    + "(sudo -u USER, setpriv).";
+                return $"The program has changed {what} since it was started ({line}: '{before}', now '{now}' in "
+                    + $"thread {program["Pid"]}), which a restart could not restore. Start 'artemis run' itself with "
+                    + "the final credentials (sudo -u USER, setpriv).";
             }
         }
 
@@ -156,13 +159,35 @@ internal static class SandboxCheck
             : null;
     }
 
+    /// <summary>An exiting thread shows the root of each version 1 hierarchy, whichever group it was in.</summary>
+    private static string? OfConfinement(string thread, Launcher launcher)
+    {
+        foreach (((string file, string what), string? ours) in Confinements.Zip(launcher.Confinement))
+        {
+            if (ours is not null && ProcFiles.Text($"{thread}/{file}") is { } its && its != ours
+                && (StatField(thread, FlagsField) & Exiting) == 0)
+            {
+                return $"Thread {Path.GetFileName(thread)} of the program has another {what} than the group's process "
+                    + "1, which a restart could not restore. Give it to 'artemis run' itself.";
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Null if the process or thread has ended meanwhile.</summary>
+    private static ulong? StatField(string path, int field) => ProcFiles.Text(path + "/stat") is { Length: > 0 } stat
+        ? ulong.Parse(stat[stat.LastIndexOf(')')..].Split(' ')[field], CultureInfo.InvariantCulture)
+        : null;
+
     /// <summary>What process 1 has: a restart gives the same to all.</summary>
-    private sealed record Launcher(ProcessStatus Status, string?[] Places, string? Root)
+    private sealed record Launcher(ProcessStatus Status, string?[] Places, string? Root, string?[] Confinement)
     {
         internal static Launcher? Of(int pid) => ProcessStatus.Read($"/proc/{pid}") is { IsInit: true } status
             ? new(
                 status, Array.ConvertAll(Namespaces, name => ProcFiles.Link($"/proc/{pid}/ns/{name}")),
-                ProcFiles.Link($"/proc/{pid}/root"))
+                ProcFiles.Link($"/proc/{pid}/root"),
+                Array.ConvertAll(Confinements, one => ProcFiles.Text($"/proc/{pid}/{one.File}")))
             : null;
     }
 }
