@@ -18,7 +18,7 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
     private static readonly TimeSpan ReachableTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(1);
-    private readonly Slabs _slabs = new();
+    private readonly Slabs _slabs = new(options.Folder);
     private readonly BusyFiles _busyFiles = new();
     private readonly WriteTracker _writes = new(options.Folder);
     private readonly ManifestCapture _manifest = new(store);
@@ -182,6 +182,7 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
             await AwaitReachableAsync(() => SandboxCheck.Unreachable(alone.Pid), cancellation).ConfigureAwait(false);
         }
 
+        _slabs.Prepare(options.Folder.Init ?? alone.Pid);
         (frozen.Number, frozen.Before, frozen.Pid) = (store.NextNumber(), store.Live, alone.Pid);
         SingleProcessFreeze freeze = new(alone, frozen, _slabs[MemberHead.FirstSlot], options)
         {
@@ -207,6 +208,7 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
             await AwaitReachableAsync(() => ProcessFreezer.WhyNot(pid, init), cancellation).ConfigureAwait(false);
         }
 
+        _slabs.Prepare(init);
         await Task.WhenAll(options.Participants.Select(one => one.PausingAsync(cancellation))).ConfigureAwait(false);
         (frozen.Number, frozen.Pid) = (store.NextNumber(), init);
         ProcessFreezer freezer = new(jackets.All, init, frozen.Number, timeout, options.Time);

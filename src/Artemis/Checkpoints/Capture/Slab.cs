@@ -1,4 +1,3 @@
-using System.Globalization;
 using Microsoft.Win32.SafeHandles;
 
 namespace Ccr.Artemis;
@@ -9,36 +8,32 @@ namespace Ccr.Artemis;
 /// </summary>
 internal sealed unsafe class Slab : IPageMemory, IDisposable
 {
-    private const string Folder = "/dev/shm";
     private const int Remembered = 16;
 
     private readonly SafeFileHandle _file;
+    private readonly string _ownPath;
     private readonly Queue<long> _recent = new();
     private readonly long _warmMin;
     private byte* _memory;
     private long _mapped;
 
-    private Slab(string path, SafeFileHandle file, long warmMin)
+    private Slab(string path, string ownPath, SafeFileHandle file, long warmMin)
     {
+        _ownPath = ownPath;
         _warmMin = warmMin;
         Path = path;
         _file = file;
     }
 
+    /// <summary>Where the jacket finds it.</summary>
     internal string Path { get; }
 
-    /// <summary>Makes a slab, and removes those whose server is gone.</summary>
+    /// <summary>Creates a slab.</summary>
+    /// <param name="path">Where the jacket finds it.</param>
+    /// <param name="ownPath">Where this process does.</param>
     /// <param name="warmMin">So many bytes are always set up.</param>
-    internal static Slab Create(long warmMin)
+    internal static Slab Create(string path, string ownPath, long warmMin)
     {
-        string head = $"ccr-artemis-{Libc.geteuid()}-";
-        foreach (string stale in Directory.EnumerateFiles(Folder, head + "*").Where(IsStale))
-        {
-            File.Delete(stale);
-        }
-
-        string path = System.IO.Path.Combine(
-            Folder, $"{head}{Environment.ProcessId}-{Guid.NewGuid().ToString("N", null)[..8]}");
         FileStreamOptions options = new()
         {
             Mode = FileMode.CreateNew,
@@ -51,7 +46,7 @@ internal sealed unsafe class Slab : IPageMemory, IDisposable
             options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
         }
 
-        Slab slab = new(path, new FileStream(path, options).SafeFileHandle, warmMin);
+        Slab slab = new(path, ownPath, new FileStream(ownPath, options).SafeFileHandle, warmMin);
         try
         {
             slab.Warm(warmMin);
@@ -137,35 +132,14 @@ internal sealed unsafe class Slab : IPageMemory, IDisposable
     {
         Unmap();
         _file.Dispose();
-        File.Delete(Path);
-    }
-
-    private static bool IsStale(string path)
-    {
-        string[] parts = System.IO.Path.GetFileName(path).Split('-');
-        return parts.Length == 5 && int.TryParse(parts[3], CultureInfo.InvariantCulture, out int pid)
-            && !Directory.Exists($"/proc/{pid}") && !IsHeld(path);
-    }
-
-    /// <summary>A server in another pid namespace is not seen, but the lock on its open file is.</summary>
-    private static bool IsHeld(string path)
-    {
-        try
-        {
-            File.OpenHandle(path, share: FileShare.None).Dispose();
-            return false;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return true;
-        }
+        File.Delete(_ownPath);
     }
 
     private void Warm(long length)
     {
         if (Libc.fallocate(_file, 0, 0, length) != 0)
         {
-            throw Libc.Error($"There is no space for a slab of {length} bytes in {Folder}", Libc.LastError);
+            throw Libc.Error($"There is no space for a slab of {length} bytes in memory", Libc.LastError);
         }
     }
 

@@ -1,5 +1,4 @@
 using System.Net.Sockets;
-using Ccr.Protocol;
 
 namespace Ccr.Artemis;
 
@@ -14,17 +13,6 @@ internal static class HostCheck
             throw new IOException(
                 "Sockets are denied. In a systemd unit, add the line "
                 + "RestrictAddressFamilies=AF_UNIX AF_INET AF_INET6 AF_NETLINK");
-        }
-
-        try
-        {
-            File.Create($"/dev/shm/ccr-probe-{Guid.NewGuid():N}", 1, FileOptions.DeleteOnClose).Dispose();
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new IOException(
-                $"Checkpoints need a writable /dev/shm ({Printable.Clause(e.Message)}). In a systemd unit, take it out "
-                + "of InaccessiblePaths and ReadOnlyPaths.", e);
         }
     }
 }

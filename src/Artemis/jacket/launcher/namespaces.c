@@ -125,12 +125,12 @@ static void shift_clocks(const struct options *options)
     write_text("/proc/self/timens_offsets", text);
 }
 
-/* What the jackets share lies in memory that only the group sees, and that goes with its last process. */
-static void mount_common(const struct options *options)
+/* Memory that only the group sees, and that goes with its last process. */
+static void mount_memory(const struct options *options, const char *name, const char *settings)
 {
-    char *path = beside_socket(options, COMMON_FOLDER);
+    char *path = beside_socket(options, name);
     if ((mkdir(path, 0700) != 0 && errno != EEXIST)
-        || mount("jacket", path, "tmpfs", MS_NOSUID | MS_NODEV, "mode=700,size=100%") != 0)
+        || mount("jacket", path, "tmpfs", MS_NOSUID | MS_NODEV, settings) != 0)
         fail(EXIT_KERNEL, "no tmpfs can be mounted at %s (%s). " IN_CONTAINER, path, strerror(errno));
 }
 
@@ -171,7 +171,9 @@ void enter_namespaces(const struct options *options)
         refuse_by_setting(error);
         fail(EXIT_KERNEL, "the mount namespace cannot be set apart (%s). " IN_CONTAINER, strerror(error));
     }
-    mount_common(options);
+    mount_memory(options, COMMON_FOLDER, "mode=700,size=100%");
+    /* Half of the memory at most, so that a checkpoint is rejected before the kernel kills a process (Slabs.cs). */
+    mount_memory(options, COMMON_FOLDER "slabs", "mode=700,size=50%");
     if (strcmp(options->library, options->library_at)
         && mount(options->library, options->library_at, NULL, MS_BIND, NULL) != 0)
         fail(EXIT_KERNEL, "the jacket's library %s cannot be mounted at %s: %s.", options->library,
