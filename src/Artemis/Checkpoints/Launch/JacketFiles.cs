@@ -68,8 +68,11 @@ public static class JacketFiles
     private static string[] Common(GroupFolder group, PinnedJacket library) =>
     [
         "--socket", group.Socket, "--member", group.Name, "--library", library.File, "--library-at", library.SeenAs,
-        "--launch", group.LaunchRecord, .. NetworkOf(GroupSettings.Read(group)),
+        "--launch", group.LaunchRecord, .. OptionsOf(GroupSettings.Read(group)),
     ];
+
+    private static string[] OptionsOf(GroupSettings? settings) =>
+        [.. NetworkOf(settings), .. settings?.Node is { } node ? ["--node", node] : Array.Empty<string>()];
 
     private static string[] NetworkOf(GroupSettings? settings) =>
         settings is { HasOwnNetwork: true }

@@ -80,11 +80,12 @@ int join_group(char **arguments)
 {
     if (!arguments[0] || !arguments[1])
         fail(EXIT_USAGE, "use: jacket-run join SOCKET COMMAND ARGS");
+    const struct options options = {.socket = arguments[0]};
     struct join_request request = describe_caller();
     int record = record_of(arguments + 1), channel = reach_init(arguments[0]);
     int signals = watch_signals_to_pass(&request.blocked);
     ask(channel, &request, record);
-    int status = pass_signals_on(channel, signals);
+    int status = pass_signals_on(&options, channel, signals);
     if (status < 0)
         fail(128 + SIGKILL, "%s has ended with its group.", arguments[1]);
     return status;

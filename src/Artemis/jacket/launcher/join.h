@@ -40,7 +40,7 @@ void put_record(FILE *file, const struct launch *launch);
 
 /* supervise.c: passes signals on until the end is told, and returns that; -1: the channel has ended without. */
 int watch_signals_to_pass(sigset_t *users_mask);
-int pass_signals_on(int channel, int signals);
+int pass_signals_on(const struct options *options, int channel, int signals);
 
 /* library.c. False: the library is an older Ccr's, which lacks that function. */
 bool call_library(const struct options *options, const char *name, struct group_call *group);

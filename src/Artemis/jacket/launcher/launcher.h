@@ -51,6 +51,7 @@ struct options {
     const char *library;
     const char *library_at; /* where the program finds it: mounted there, where that is another place */
     const char *launch_file;
+    const char *node; /* the data directory of the group's node, or NULL */
     int has_monotonic;
     int has_boottime;
     int64_t monotonic_ns; /* what the clock shall show when the program begins, no offset; without either of both there
@@ -70,6 +71,11 @@ size_t count_of(char *const *strings);
 
 /* crash_codes.c */
 int is_crash_code(const struct options *options, int code);
+
+/* secrets.c. The first returns 0 or an errno, the second a descriptor to poll or -1. */
+int hide_secrets(const struct options *options);
+int watch_secrets(const struct options *options);
+void hide_new_secrets(const struct options *options, int watch);
 
 /* strays.c: closes what was handed on to it by mistake. */
 void close_strays(void);

@@ -2,7 +2,7 @@
  * jacket-run run     --socket PATH --member NAME --library PATH [--library-at PATH] [--launch FILE] -- COMMAND ARGS
  * jacket-run restart --socket PATH --member NAME --library PATH [--library-at PATH] --launch FILE
  *                    [--monotonic-ns N] [--boottime-ns N] [--processes several] [--start restorer] [--sandbox ROOT]
- * both:              [--network own|doors [--part HOST]]
+ * both:              [--network own|doors [--part HOST]] [--node DIRECTORY]
  *
  * run: resolves COMMAND, refuses in words what the jacket cannot support, writes the launch record, and starts the
  * program under the jacket. restart: starts the recorded program the same way, told to the jacket as a restart.
@@ -24,7 +24,7 @@ static const char usage[] =
     " -- COMMAND ARGS\n"
     "  or: jacket-run restart --socket PATH --member NAME --library PATH [--library-at PATH] --launch FILE"
     " [--monotonic-ns N] [--boottime-ns N] [--processes several]\n"
-    "both: [--network own|doors [--part HOST]]";
+    "both: [--network own|doors [--part HOST]] [--node DIRECTORY]";
 
 static int64_t number_of(const char *name, const char *text)
 {
@@ -48,6 +48,8 @@ static void take_option(struct options *options, const char *name, char *value)
         options->library_at = value;
     else if (!strcmp(name, "--launch"))
         options->launch_file = value;
+    else if (!strcmp(name, "--node"))
+        options->node = value;
     else if (!strcmp(name, "--processes"))
         options->is_group = options->restart && !strcmp(value, "several");
     else if (!strcmp(name, "--network") && (!strcmp(value, "own") || !strcmp(value, "doors")))

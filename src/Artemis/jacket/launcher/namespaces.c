@@ -174,6 +174,8 @@ void enter_namespaces(const struct options *options)
     mount_memory(options, COMMON_FOLDER, "mode=700,size=100%");
     /* Half of the memory at most, so that a checkpoint is rejected before the kernel kills a process (Slabs.cs). */
     mount_memory(options, COMMON_FOLDER "slabs", "mode=700,size=50%");
+    if (hide_secrets(options) != 0)
+        fail(EXIT_KERNEL, "the program is not started, because it could read its node's keys. " IN_CONTAINER);
     if (strcmp(options->library, options->library_at)
         && mount(options->library, options->library_at, NULL, MS_BIND, NULL) != 0)
         fail(EXIT_KERNEL, "the jacket's library %s cannot be mounted at %s: %s.", options->library,

@@ -52,12 +52,16 @@ static int status_of(pid_t init)
     return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }
 
-int pass_signals_on(int channel, int signals)
+int pass_signals_on(const struct options *options, int channel, int signals)
 {
-    struct pollfd waits[2] = {{.fd = channel, .events = POLLIN}, {.fd = signals, .events = POLLIN}};
+    struct pollfd waits[] = {
+        {.fd = channel, .events = POLLIN},
+        {.fd = signals, .events = POLLIN},
+        {.fd = watch_secrets(options), .events = POLLIN},
+    };
     for (;;) {
         struct notice notice;
-        if (poll(waits, 2, -1) < 0)
+        if (poll(waits, sizeof waits / sizeof *waits, -1) < 0)
             continue;
         if (waits[0].revents) {
             ssize_t got = recv(channel, &notice, sizeof notice, 0);
@@ -66,6 +70,8 @@ int pass_signals_on(int channel, int signals)
         }
         if (waits[1].revents)
             tell_signal(channel, signals);
+        if (waits[2].revents)
+            hide_new_secrets(options, waits[2].fd);
     }
 }
 
@@ -98,6 +104,6 @@ int supervise(const struct launch *launch, const struct options *options)
     close(channels[1]);
     porter_follows(init);
     signal(SIGCHLD, SIG_DFL);
-    int status = pass_signals_on(channels[0], signals);
+    int status = pass_signals_on(options, channels[0], signals);
     return status < 0 ? status_of(init) : status; /* all have ended, or the user does not wait for the rest */
 }

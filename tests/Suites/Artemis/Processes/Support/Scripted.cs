@@ -30,6 +30,9 @@ internal sealed class Scripted : IAsyncDisposable
     /// <summary>Whether its files are captured as for a backup, although there is none.</summary>
     internal bool HasBackup { get; init; }
 
+    /// <summary>The data directory that the launcher takes for its node's.</summary>
+    internal string? Node { get; init; }
+
     /// <summary>Whether it runs on <see cref="NewGlibc"/>.</summary>
     internal bool HasNewGlibc { get; init; }
 
@@ -60,6 +63,11 @@ internal sealed class Scripted : IAsyncDisposable
         {
             new GroupSettings { Backup = "osaka" }.Write(Program.Folder.Root);
             new OutsideList().Save(Program.Folder);
+        }
+
+        if (Node is not null)
+        {
+            new GroupSettings { Node = Node }.Write(Program.Folder.Root);
         }
 
         Program.Wrapper = Wrapper ?? Program.Wrapper;
