@@ -75,6 +75,15 @@ internal sealed record ServicePlan(ServiceStep Step, GroupSettings Settings)
             + $"both. To discard them, run 'ccrctl artemis remove {folder.InShell}'.");
     }
 
+    /// <summary>A backup whose own --backup names the other node takes checkpoints only from that one.</summary>
+    internal void NamePrimary()
+    {
+        if (Provisional is { } options)
+        {
+            options.Folder.Sender = Settings.Backup;
+        }
+    }
+
     /// <summary>
     /// Cancels the step if the other node turns out to have nothing, so that the two do not both stay backups. Its
     /// group may have been removed, and the registration of a killed server outlives it.

@@ -44,26 +44,33 @@ internal sealed class BackupDispatcher(CheckpointServerOptions options, BackupRe
     public void OnFrame(FramedConnection connection, ReadOnlySpan<byte> frame)
     {
         BackupMessage? message = BackupMessage.Decode(frame, out BerStatus status);
+        if (message is not (BackupAbout or BackupRunning { Status.IsEmpty: true, Checkpoint: null })
+            && !Admits(connection, message))
+        {
+            return; // any trusted node may ask for the status
+        }
+
         switch (message)
         {
             case BackupRoom room when connection.Tag is null:
                 Change(() => MakeRoomAsync(connection, room.Parts));
                 break;
             case BackupAbout about when connection.Tag is null:
-                if ((connection.Tag = _replicas.GetValueOrDefault(about.Part)?.Handler) is null)
+                if ((connection.Tag = _replicas.GetValueOrDefault(about.Part)) is null)
                 {
                     connection.Close($"The group's home has not registered the part {about.Part} with this backup.");
                 }
 
                 break;
             case var _ when !connection.IsClosed:
-                HandlerOf(connection).Take(connection, message, status);
+                ReplicaOf(connection).Handler.Take(connection, message, status);
                 break;
         }
     }
 
     /// <inheritdoc/>
-    public void OnClosed(FramedConnection connection, string reason) => HandlerOf(connection).Closed(connection);
+    public void OnClosed(FramedConnection connection, string reason) =>
+        ReplicaOf(connection).Handler.Closed(connection);
 
     /// <summary>Stops all replicas from taking part in transactions.</summary>
     internal async Task StopAsync()
@@ -87,7 +94,38 @@ internal sealed class BackupDispatcher(CheckpointServerOptions options, BackupRe
         _stopping.Dispose();
     }
 
-    private BackupHandler HandlerOf(FramedConnection connection) => connection.Tag as BackupHandler ?? home.Handler;
+    private BackupReplica ReplicaOf(FramedConnection connection) => connection.Tag as BackupReplica ?? home;
+
+    /// <summary>The home also sends for the parts that it has adopted. Another node is told why it may not.</summary>
+    private bool Admits(FramedConnection connection, BackupMessage? message)
+    {
+        KnownSender sender = ReplicaOf(connection).Sender;
+        string why;
+        try
+        {
+            if (home.Sender.Is(connection.Peer) || sender.Accepts(connection.Peer))
+            {
+                return true;
+            }
+
+            why = $"This backup takes checkpoints only from {sender.Node}. To give it to another node, stop it, and "
+                + $"delete its checkpoints with 'ccrctl artemis remove {options.Folder.InShell}'.";
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            why = e.Message;
+        }
+
+        if (message is BackupOffer or BackupAhead or BackupRoom)
+        {
+            long number = (message as BackupOffer)?.Checkpoint ?? (message as BackupAhead)?.Checkpoint ?? 0;
+            connection.Send<BackupMessage>(
+                new BackupRefused(number, new(RefusalCode.NotPermitted, why)) { Jacket = BackupLimits.Jacket });
+            connection.Flush();
+        }
+
+        return false;
+    }
 
     private void Change(Func<Task> change)
     {

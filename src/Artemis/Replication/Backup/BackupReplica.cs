@@ -32,6 +32,16 @@ internal sealed class BackupReplica : ICheckpointSource, IAsyncDisposable
 
         // Nothing is compacted here: that would give segments numbers that the other node gives too.
         _group = OpenedGroup.Open(options.Folder, options.Settings with { ChainMax = int.MaxValue });
+        try
+        {
+            Sender = new KnownSender(options.Folder, Store);
+        }
+        catch
+        {
+            _group.Dispose();
+            throw;
+        }
+
         _restartFiles = new RestartFilesWriter(options, Store, PartHistory);
         Handler = new BackupHandler(options, Store, _checkpointLock, _restartFiles) { Committed = CheckpointEnded };
         _idle = options.Time.CreateTimer(
@@ -39,6 +49,8 @@ internal sealed class BackupReplica : ICheckpointSource, IAsyncDisposable
     }
 
     internal BackupHandler Handler { get; }
+
+    internal KnownSender Sender { get; }
 
     internal GroupStore Store => _group.Store;
 

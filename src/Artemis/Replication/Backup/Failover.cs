@@ -51,6 +51,11 @@ internal sealed class Failover(CheckpointServerOptions options, GroupStore store
         await DoorSupervisor.RemoveLeftoversAsync(options, cancellation).ConfigureAwait(false);
         folder.RemoveJournal(); // first, so that a crash never leaves checkpoints without their pairing
         folder.RemoveOutdated();
+        using (folder.Claim())
+        {
+            folder.Sender = pairing.Partner;
+        }
+
         options.Events.OutdatedCheckpointsRemoved(pairing.Partner);
     }
 

@@ -50,6 +50,13 @@ public sealed partial class GroupFolder
         set => ValueFile.Write(In("last-segment"), $"{value}");
     }
 
+    /// <summary>On a backup: the node whose checkpoints it takes, or null.</summary>
+    internal string? Sender
+    {
+        get => ValueFile.Read(In("sender"));
+        set => ValueFile.Write(In("sender"), value);
+    }
+
     /// <summary>For the launcher, which ends all processes when the first one crashes (crash_codes.c).</summary>
     internal void NoteCrashCodes(int[]? codes)
     {

@@ -225,6 +225,7 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
     private async Task<int?> KeepBackupAsync(
         ParseResult parse, ServicePlan plan, ArtemisBackupCommand.Backup backup, CancellationToken cancellation)
     {
+        plan.NamePrimary();
         using CancellationTokenSource step = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         Task reviewing = plan.ReviewAsync(step);
         try
