@@ -33,6 +33,22 @@ public sealed class CpuMigrationTests
         Assert.Equal((0, Waiting + report + report), (await program.EndAsync(), work.Said()));
     }
 
+    /// <summary>On a CPU that lacks them, <c>StoredGroupsTests</c> restarts real checkpoints with them.</summary>
+    [Fact]
+    public async Task A_cpu_may_lack_the_registers_that_no_program_can_use()
+    {
+        const uint Unusable = XsaveArea.ProtectionKeys | XsaveArea.Mpx | XsaveArea.TileSettings;
+        using Work work = new();
+        await using Jacketed program = await StartAndKillAsync(work);
+
+        await program.RestartAsync(processor: NewerCpu & ~Unusable);
+        await program.TakeAsync();
+        work.Write("go", "");
+
+        const string Report = "2 intact, 2 moved\n";
+        Assert.Equal((0, Waiting + Report + Report), (await program.EndAsync(), work.Said()));
+    }
+
     [Fact]
     public async Task The_loader_reserves_room_for_all_registers_of_the_new_cpu()
     {

@@ -2,19 +2,15 @@ using System.Runtime.Intrinsics.X86;
 
 namespace Ccr.Released.Tests;
 
-/// <summary>A checkpoint restarts only on a processor with all registers that it has saved.</summary>
+/// <summary>A checkpoint restarts only on a processor with all registers that its program can have used.</summary>
 internal static class OriginalProcessor
 {
-    private const int Avx = 1 << 2, Avx512 = 7 << 5, ProtectionKeys = 1 << 9; // bits of XCR0
-
-    /// <summary>The checkpoints of 53056bd and 84610335 need this. Virtual machines can lack it.</summary>
-    public static void RequireProtectionKeys() => Require(ProtectionKeys, "protection keys", "flag pku");
+    private const int Avx = 1 << 2, Avx512 = 7 << 5; // bits of XCR0
 
     /// <summary>The checkpoints of 3ea278a1 and 824f871f need this.</summary>
-    public static void RequireAvx512AndProtectionKeys() =>
-        Require(Avx512 | ProtectionKeys, "AVX-512 and protection keys", "flags avx512f and pku");
+    public static void RequireAvx512() => Require(Avx512, "AVX-512", "flag avx512f");
 
-    /// <summary>The checkpoint of 44657c39 needs only this.</summary>
+    /// <summary>The checkpoints of 53056bd, 84610335 and 44657c39 need only this.</summary>
     public static void RequireAvx() => Require(Avx, "AVX", "flag avx");
 
     private static void Require(int registers, string name, string flags)

@@ -23,7 +23,7 @@ public sealed class StoredGroupsTests
     [InlineData("static")]
     public async Task A_program_that_makes_its_own_system_calls_continues(string group)
     {
-        OriginalProcessor.RequireProtectionKeys();
+        OriginalProcessor.RequireAvx();
         using OriginalMachine machine = await OriginalMachine.UnpackAsync("programs", StoredServer.Release);
         string[] Numbers() => File.ReadAllText(machine.PathOf($"{group}/numbers")).Split('\n')[..^1];
         string[] UndoRecords() => Directory.GetFiles(machine.PathOf($"groups/groups/{group}/before"), "*-length-*");
@@ -49,7 +49,7 @@ public sealed class StoredGroupsTests
     public async Task Either_node_resumes_from_the_last_whole_entry_of_its_commit_log(string node)
     {
         const string Ask = "exec 3<>/dev/tcp/127.0.0.1/26560 && printf x >&3 && read -r n <&3 && echo \"got $n.\"";
-        OriginalProcessor.RequireProtectionKeys();
+        OriginalProcessor.RequireAvx();
         using OriginalMachine machine = await OriginalMachine.UnpackAsync("direct", StoredServer.Release);
         GroupFolder group = new(machine.PathOf($"{node}-groups"), "counter");
         Assert.Equal(21, Newest(group));
@@ -73,7 +73,7 @@ public sealed class StoredGroupsTests
     [InlineData("tokyo")]
     public async Task Files_return_with_their_identity_and_metadata(string node)
     {
-        OriginalProcessor.RequireProtectionKeys();
+        OriginalProcessor.RequireAvx();
         using OriginalMachine machine = await OriginalMachine.UnpackAsync("files", StoredServer.Release);
         GroupFolder group = new(machine.PathOf($"{node}-groups"), "ledger");
         string Read(string name) => File.Exists(machine.PathOf(name)) ? File.ReadAllText(machine.PathOf(name)) : "";

@@ -32,7 +32,7 @@ public sealed class StoredMachineTests
     [Fact]
     public async Task The_checkpoint_in_doubt_commits_and_its_program_continues()
     {
-        OriginalProcessor.RequireProtectionKeys();
+        OriginalProcessor.RequireAvx();
         using OriginalMachine machine = await OriginalMachine.UnpackAsync("checkpoint", StoredSlotsTests.Release);
         GroupFolder group = new(machine.PathOf("groups"), "pipeline");
         string[] Numbers() => File.ReadAllText(machine.PathOf("numbers")).Split('\n')[..^1];

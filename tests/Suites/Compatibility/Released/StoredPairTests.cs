@@ -34,7 +34,7 @@ public sealed class StoredPairTests
     [InlineData("osaka", 8)]
     public async Task Either_node_resumes_with_the_large_file_and_the_watch(string node, long newest)
     {
-        OriginalProcessor.RequireAvx512AndProtectionKeys();
+        OriginalProcessor.RequireAvx512();
         using OriginalMachine machine = await OriginalMachine.UnpackAsync("pair", Release);
         GroupFolder group = new(machine.PathOf($"{node}-groups"), Group);
         string Read(string name) => File.Exists(machine.PathOf(name)) ? File.ReadAllText(machine.PathOf(name)) : "";
@@ -68,7 +68,7 @@ public sealed class StoredPairTests
     [InlineData("osaka")]
     public async Task New_checkpoints_have_the_writes_that_the_stored_jacket_logs(string node)
     {
-        OriginalProcessor.RequireAvx512AndProtectionKeys();
+        OriginalProcessor.RequireAvx512();
         using OriginalMachine machine = await OriginalMachine.UnpackAsync("pair", ServerArchive.Sixth);
         GroupFolder group = new(machine.PathOf($"{node}-groups"), Group);
         string Read(string name) => File.ReadAllText(machine.PathOf(name));

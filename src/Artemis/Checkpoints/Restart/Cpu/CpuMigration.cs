@@ -6,7 +6,7 @@ namespace Ccr.Artemis;
 internal sealed record MemoryEdits(SortedDictionary<ulong, byte[]> Pages, RegionBody[] Regions);
 
 /// <summary>
-/// Adapts the processes of a checkpoint to a CPU with more registers, or with another XSAVE layout. The server does it,
+/// Adapts the processes of a checkpoint to a CPU with other registers, or another XSAVE layout. The server does it,
 /// because a checkpoint is restored by the jacket that took it, which may be of any release.
 /// </summary>
 /// <param name="image">The checkpoint.</param>
@@ -16,7 +16,6 @@ internal sealed class CpuMigration(CheckpointImage image, SegmentStore segments,
 {
     private const ulong Page = JacketProtocol.PageBytes;
     private const ulong ArenaBase = 0x6000_0000_0000; // ARENA_BASE of wire.h; programs rarely map anything near it
-    private const uint ProtectionKeys = 1 << 9;
     private const uint ReadAndWrite = 3; // PROT_READ and PROT_WRITE
 
     private readonly Dictionary<(string Path, ulong Offset, ulong Length), List<LoaderBuffer>> _searched = [];
@@ -37,7 +36,8 @@ internal sealed class CpuMigration(CheckpointImage image, SegmentStore segments,
 
         // A kernel may leave the protection keys disabled. If it does not, they change the size.
         int size = XsaveArea.SizeHere(saved.Features | ~XsaveArea.TileData);
-        if (size == saved.Size && (processor & ~(saved.Features | XsaveArea.TileData | ProtectionKeys)) == 0)
+        if (size == saved.Size && (saved.Features & ~processor) == 0
+            && (processor & ~(saved.Features | XsaveArea.TileData | XsaveArea.ProtectionKeys)) == 0)
         {
             return new MemoryEdits(memory.Written, []);
         }
@@ -48,7 +48,7 @@ internal sealed class CpuMigration(CheckpointImage image, SegmentStore segments,
     }
 
     /// <summary>A frame has no room to grow, so the converted registers go into a new region.</summary>
-    private static RegionBody MoveRegisters(SlabView head, ProcessMemory memory, int size)
+    private RegionBody MoveRegisters(SlabView head, ProcessMemory memory, int size)
     {
         List<SignalFrame> frames = SignalFrames.All(head, memory);
         ulong stride = (ulong)(size + sizeof(uint) + 63) / 64 * 64;
@@ -56,7 +56,7 @@ internal sealed class CpuMigration(CheckpointImage image, SegmentStore segments,
         foreach ((int index, SignalFrame frame) in frames.Index())
         {
             ulong address = region.Start + ((ulong)index * stride);
-            memory.Write(address, frame.Registers.Convert(size).Bytes);
+            memory.Write(address, frame.Registers.Within(processor).Convert(size).Bytes);
             memory.Write(frame.PointerAt, BitConverter.GetBytes(address));
         }
 

@@ -13,8 +13,12 @@ internal sealed record XsaveArea(byte[] Bytes)
     /// <summary>The bit of XCR0 for AMX tiles. Only a process that has asked for them has them in its frames.</summary>
     internal const uint TileData = 1 << 18;
 
+    /// <summary>The bits of XCR0 for other register sets.</summary>
+    internal const uint Mpx = 3 << 3, ProtectionKeys = 1 << 9, TileSettings = 1 << 17;
+
     private const uint StartMark = 0x46505853, EndMark = 0x46505845; // FP_XSTATE_MAGIC1 and FP_XSTATE_MAGIC2
     private const int StartMarkAt = 464, TotalSizeAt = 468, FeaturesAt = 472, SizeAt = 480; // struct _fpx_sw_bytes
+    private const int InUseAt = 512; // XSTATE_BV
     private const int MinimumSize = 576, MaximumSize = 1 << 16;
 
     // The AVX-512 registers and the protection keys form one block. AMD leaves no gap for MPX before it.
@@ -22,6 +26,12 @@ internal sealed record XsaveArea(byte[] Bytes)
 
     /// <summary>The registers that it has room for, as bits of XCR0.</summary>
     internal uint Features => BitConverter.ToUInt32(Bytes, FeaturesAt);
+
+    /// <summary>
+    /// Those that the program can have used. A group gets no protection key, Linux has dropped MPX, and the settings of
+    /// AMX tiles mean nothing without the tiles.
+    /// </summary>
+    internal uint Needed => Features & ~(ProtectionKeys | Mpx | ((Features & TileData) == 0 ? TileSettings : 0));
 
     internal int Size => Bytes.Length - sizeof(uint);
 
@@ -63,6 +73,18 @@ internal sealed record XsaveArea(byte[] Bytes)
         BinaryPrimitives.WriteInt32LittleEndian(converted.AsSpan(SizeAt), size);
         BinaryPrimitives.WriteUInt32LittleEndian(converted.AsSpan(size), EndMark);
         return new XsaveArea(converted);
+    }
+
+    /// <summary>Drops the registers that a CPU lacks. XRSTOR faults if one of them is marked as in use.</summary>
+    internal XsaveArea Within(uint processor)
+    {
+        byte[] bytes = [.. Bytes];
+        foreach (int at in (int[])[FeaturesAt, InUseAt])
+        {
+            BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(at), BitConverter.ToUInt32(bytes, at) & processor);
+        }
+
+        return new XsaveArea(bytes);
     }
 
     /// <summary>A frame does not name its CPU's vendor, but no Intel CPU has these two sizes.</summary>
