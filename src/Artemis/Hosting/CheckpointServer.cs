@@ -58,7 +58,7 @@ public sealed class CheckpointServer : IAsyncDisposable
         _server = GroupServer.Start(
             options, store, "artemis", _home?.Addresses ?? [], branches, isPart ? null : _status);
         _trials = options.Settings.Backup is null ? new TrialScheduler(options, store) : null;
-        PrimaryChecks checks = new(this, scheduler, _pipeline, _backup, wanted);
+        PrimaryChecks checks = new(this, _taker, scheduler, _pipeline, _backup, wanted);
         _status.Start(empty => checks.Run(empty, _trials?.Report), own => _backup?.WithBackup(own) ?? own);
         _jackets.ReconnectSurvivor();
         _scheduling = Task.Run(() => scheduler.RunAsync(_pipeline, _stopping.Token));
@@ -142,6 +142,7 @@ public sealed class CheckpointServer : IAsyncDisposable
     internal async Task<RestartReport> RestartAsync(RestartRequest request, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(request);
+        request = request with { WasStopped = _options.Folder.LastEnd == ProgramEnd.Stopped };
         await StartingAsync(request, request.Tell, cancellation).ConfigureAwait(false);
         return await new ProgramRestart(_options, _store, _jackets, request).RunAsync(cancellation)
             .ConfigureAwait(false);

@@ -104,7 +104,7 @@ internal sealed class GroupLifecycle(
         bool isSaved = await final.TakeAsync(static () => true, _ended.Task).ConfigureAwait(false) is not null
             || doors is not null;
         StatusProblem? obstacle = backup?.Obstacles().FirstOrDefault(one => !BackupBranch.MayPass(one));
-        string[] warnings = UncoveredWrites.WarningsForMove(options.Folder);
+        string[] warnings = [.. UncoveredWrites.LossesOfMove(options.Folder).Select(loss => $"Warning: {loss}")];
         ProgramExit exit = await EndAsync(
             !isSaved ? ProgramEnd.Exited
             : backup is null || obstacle is not null ? ProgramEnd.Stopped

@@ -259,6 +259,7 @@ internal sealed class GroupPart
             {
                 At = own.Number,
                 ListsOthers = false,
+                AcceptsLoss = true, // the home's order does not say whether an operator is there to decide
                 Tell = _request.Tell,
                 Launch = launch => _program = WatchAsync(() => JacketFiles.Restart(Folder, launch)),
             };

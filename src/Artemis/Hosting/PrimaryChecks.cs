@@ -4,8 +4,8 @@ namespace Ccr.Artemis;
 
 /// <summary>Finds the problems of the node that runs the program, for <see cref="StatusPublisher"/>.</summary>
 internal sealed class PrimaryChecks(
-    CheckpointServer server, CheckpointScheduler scheduler, CheckpointPipeline pipeline, BackupBranch? backup,
-    AsyncSignal wanted)
+    CheckpointServer server, CheckpointTaker taker, CheckpointScheduler scheduler, CheckpointPipeline pipeline,
+    BackupBranch? backup, AsyncSignal wanted)
 {
     private static readonly TimeSpan Stalled = TimeSpan.FromSeconds(10);
 
@@ -30,7 +30,7 @@ internal sealed class PrimaryChecks(
             Problems =
             [
                 .. CheckpointProblems(), .. StatusProblem.OfNode(server.Store, server.HasManager, trial),
-                .. backup?.Problems() ?? [],
+                .. backup?.Problems() ?? [], .. Losses(),
             ],
             Notes = [.. Notes()],
         };
@@ -72,6 +72,17 @@ internal sealed class PrimaryChecks(
         {
             yield return new(StatusProblem.Primary, $"This node has only a part. Ask for the status on {home}.");
         }
+    }
+
+    /// <summary>With a backup, <see cref="UncoveredWrites"/> reports unrecorded changes of the whole run.</summary>
+    private IEnumerable<StatusProblem> Losses()
+    {
+        GroupFolder folder = server.Options.Folder;
+        UncoveredPaths uncovered = new(folder, Settings);
+        return taker.LastHead is not { } head ? [] : LostInput.Find(head, folder, uncovered).Concat(
+            Settings.Backup is null
+                ? UncoveredWrites.Unrecorded(folder, uncovered, (long)new SlabView(head).Head.MonotonicNs)
+                : []);
     }
 
     private IEnumerable<string> Notes()

@@ -49,6 +49,9 @@
 
 /* Beside the socket: a tmpfs that the launcher mounts for the group's processes alone, and their plans by their ids. */
 #define COMMON_FOLDER "common/"
+
+/* Beside the socket, with the inode in hexadecimal: an inherited pipe or socket that has carried data. */
+#define CARRIED_RECORD "connections/carried-"
 #define PLANS_FOLDER "plans/"
 #define PLAN_FILE "plan" /* of a process that is alone */
 

@@ -40,6 +40,9 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
     /// <summary>How long the program was paused for nothing at the last checkpoint that failed.</summary>
     internal TimeSpan WastedPause { get; private set; }
 
+    /// <summary>The header of the last checkpoint that was stored, or null.</summary>
+    internal byte[]? LastHead { get; private set; }
+
     /// <summary>Takes a checkpoint and stores it; nothing is prepared yet.</summary>
     /// <exception cref="CheckpointFailedException">It could not be taken.</exception>
     internal async Task<StoredCheckpoint> TakeAsync(JacketListener jackets, CancellationToken cancellation)
@@ -248,6 +251,7 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
         }
 
         StoredCheckpoint taken = store.Store(CheckpointOf(frozen, files));
+        LastHead = frozen.Head;
         foreach ((int slot, (long length, bool isFull)) in frozen.Slabs)
         {
             _slabs[slot].Used(length, isFull);

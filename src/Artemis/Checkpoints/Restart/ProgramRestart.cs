@@ -23,6 +23,12 @@ internal sealed record RestartRequest
     /// </summary>
     public bool IsTakeOver { get; init; }
 
+    /// <summary>Whether the restart goes on despite <see cref="RestartLosses"/>, as a failover always does.</summary>
+    public bool AcceptsLoss { get; init; }
+
+    /// <summary>Whether the program has not run since its last checkpoint.</summary>
+    internal bool WasStopped { get; init; }
+
     /// <summary>Receives messages about what the restart waits for and what it does.</summary>
     public Action<string> Tell { get; init; } = static _ => { };
 
@@ -75,11 +81,14 @@ internal sealed class ProgramRestart(
             byte[] head = store.Segments.Of(number)!.ReadMetadata().Head;
             Check(number, image, pages, cancellation);
             ProcessorCheck.Run(head, image, store.Segments, request.Processor);
+            RestartLosses losses = new(options, request);
+            losses.Check(image, store.Segments, head);
             PinnedJacket? library = LibraryRestore.PutBack(options.Folder, number, image, store.Segments, head);
             HeadEditor editor = new(isTrial: false) { Waits = options.HasOutboundDoor };
             FileManifest? manifest = FileManifest.Of(image, store.Segments);
-            Dictionary<int, string> files =
-                request.RestoresFiles ? new RestartFiles(options, store, request.Tell).Run(image, head, manifest) : [];
+            Dictionary<int, string> files = request.RestoresFiles
+                ? new RestartFiles(options, store, losses, request.Tell).Run(image, head, manifest)
+                : [];
             if (manifest is not null)
             {
                 ManifestRestore.ProvideFiles(manifest, new(options.Folder, store.Segments), editor, request.Tell);
@@ -97,7 +106,6 @@ internal sealed class ProgramRestart(
                 IsGroup = restore.IsGroup,
                 UsesRestorer = manifest is not null,
             };
-            LostInput.Warn(head, request.Tell);
             Task<int> ended = await StartAsync(restore, launch, cancellation).ConfigureAwait(false);
             return new RestartReport(
                 number, pages.Length, image.Files.Values.Count(file => file.IsOrdinary), ended);

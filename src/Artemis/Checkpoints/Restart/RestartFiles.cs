@@ -1,7 +1,8 @@
 namespace Ccr.Artemis;
 
 /// <summary>The step of a <see cref="ProgramRestart"/> that restores the files which the program has changed.</summary>
-internal sealed class RestartFiles(CheckpointServerOptions options, GroupStore store, Action<string> tell)
+internal sealed class RestartFiles(
+    CheckpointServerOptions options, GroupStore store, RestartLosses losses, Action<string> tell)
 {
     private const int ToldMax = 5;
 
@@ -10,7 +11,8 @@ internal sealed class RestartFiles(CheckpointServerOptions options, GroupStore s
     {
         long sinceNs = UndoFromNs(whole.Number);
         DisplacedFiles displaced = new(options.Folder.Undone);
-        new FileChangeUndo(options.Folder.UndoLog, sinceNs, displaced, tell).PutBack();
+        FileChangeUndo undo = new(options.Folder.UndoLog, sinceNs, displaced, tell);
+        undo.PutBack();
 
         List<ProcessResources> processes = ProcessResources.AllOf(head);
         OutsideRestore outside = new(options.Folder, OutsideList.Of(whole, store.Segments));
@@ -19,6 +21,8 @@ internal sealed class RestartFiles(CheckpointServerOptions options, GroupStore s
             FileMetadata.NamesOf(whole).Concat(metadata?.Names ?? []),
             [.. new NamedResources(processes).Files.Values.Select(one => one.Path)], displaced, tell);
         CheckpointImage image = Without(whole, skipped);
+        losses.CheckRestored(
+            undo.Failed.Where(path => !IsReplaced(path, image, metadata)).Concat(outside.HasMoved ? skipped : []));
         DirectoryCapture.MoveOthers(Captured(whole, metadata), options.Folder.GroupRoot, image, displaced, metadata);
         DirectoryStructure.Make(image, displaced);
         KeepAppended(image, processes, outside, displaced);
@@ -47,6 +51,11 @@ internal sealed class RestartFiles(CheckpointServerOptions options, GroupStore s
         outside.Finish();
         return files;
     }
+
+    /// <summary>Whether the checkpoint itself restores a path, whatever the undo log has made of it.</summary>
+    private bool IsReplaced(string path, CheckpointImage image, FileMetadata? metadata) =>
+        Captured(image, metadata).Any(root => SystemPaths.IsIn(path, root))
+        || image.Files.Values.Any(one => one.IsOrdinary && one.Version.Path == path);
 
     /// <summary>A copy of the list of files. The next checkpoint builds on the whole image.</summary>
     private static CheckpointImage Without(CheckpointImage whole, HashSet<string> paths)
@@ -81,26 +90,11 @@ internal sealed class RestartFiles(CheckpointServerOptions options, GroupStore s
                 one => one is { IsOrdinary: true, Version.Capture: 0 } && SystemPaths.IsIn(one.Version.Path, root));
     }
 
-    /// <summary>The time from which the undo log is applied. It reports what the log cannot restore.</summary>
+    /// <summary>The time from which the undo log is applied.</summary>
     private long UndoFromNs(long number)
     {
         UndoLog before = options.Folder.UndoLog;
-        long sinceNs = store.Segments.Of(number)!.ProgramTimeNs;
-        if (before.BranchOf(number) is { } branch)
-        {
-            tell(
-                $"An earlier restart went back to before checkpoint {number}. Files that were closed at that "
-                + $"checkpoint are restored to their state at checkpoint {branch.Number}.");
-            sinceNs = branch.AtNs;
-        }
-
-        if (before.HasLostSince(sinceNs))
-        {
-            tell(
-                $"Some files that the program changed after checkpoint {number} could not be restored (full disk, no "
-                + "read permission, or a child without the jacket). Check its files.");
-        }
-
+        long sinceNs = before.BranchOf(number)?.AtNs ?? store.Segments.Of(number)!.ProgramTimeNs;
         if (store.Read(state => state.Checkpoints.Any(
             c => c.Number > number && c.Status == CheckpointStatus.Committed)))
         {

@@ -25,6 +25,7 @@ internal sealed record StatusProblem(string Kind, string Text)
     internal const string UncoveredFiles = "uncovered-files";
     internal const string UncoveredSocket = "uncovered-socket";
     internal const string UnrecordedWrites = "unrecorded-writes";
+    internal const string LostInput = "lost-input";
 
     /// <summary>A backup reports this until it gets a checkpoint of the program that runs now.</summary>
     internal static readonly StatusProblem EarlierRun =

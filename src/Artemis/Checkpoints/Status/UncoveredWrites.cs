@@ -28,7 +28,7 @@ internal sealed class UncoveredWrites
         }
 
         AddConnections(folder, hasDoor: settings.HasOwnNetwork);
-        AddInlineCalls(folder, hasBackup: settings.Backup is not null);
+        Problems.AddRange(InlineCalls(folder, _uncovered));
         if (Records(folder, "input-").Any())
         {
             Notes.Add(LostInput.Note);
@@ -42,11 +42,50 @@ internal sealed class UncoveredWrites
 
     internal List<string> Notes { get; } = [];
 
-    /// <summary>A warning for each kind of file that a move to the backup would leave behind.</summary>
-    internal static string[] WarningsForMove(GroupFolder folder) =>
-        [.. Update(new GroupStatus("", [], []), folder).Problems
-            .Where(one => one.Kind is StatusProblem.UnrecordedWrites or StatusProblem.UncoveredFiles)
-            .Select(one => $"Files may have stayed on this node. {one.Text}")];
+    /// <summary>What a move to the backup would leave behind, by the server's last report and since then.</summary>
+    internal static string[] LossesOfMove(GroupFolder folder) =>
+        [.. Update(Reported(folder), folder).Problems
+            .Where(one => one.Kind is StatusProblem.UnrecordedWrites or StatusProblem.UncoveredFiles
+                or StatusProblem.LostInput)
+            .Select(one => one.Text)];
+
+    /// <summary>The changed files that are not in the checkpoints.</summary>
+    internal static StatusProblem[] Unreplicated(OutsideList list, UncoveredPaths uncovered) =>
+        list.Paths.Where(one => one.Value.State == OutsideState.Skipped).Select(one => one.Key)
+            .Concat(list.Overflow).Where(uncovered.Contains).ToArray() is not [_, ..] missed ? [] :
+        [
+            new(
+                StatusProblem.UncoveredFiles,
+                $"A failover would lose the program's changes to {UncoveredPaths.Quoted(missed)}. Outside --files, "
+                + $"at most {OutsideCapture.PathsMax} readable files with {OutsideCapture.BytesMax >> 20} MiB in all "
+                + "are replicated. Add the directory to --files, or to --ignore if it may be lost."),
+        ];
+
+    /// <summary>The changes after a time that the undo log lacks.</summary>
+    internal static StatusProblem[] Unrecorded(GroupFolder folder, UncoveredPaths uncovered, long sinceNs) =>
+        !folder.UndoLog.HasLostSince(sinceNs) || uncovered.IsIgnored("/") ? [] :
+        [
+            new(
+                StatusProblem.UnrecordedWrites,
+                "Some file changes could not be recorded (full disk, no read permission, or a child without the "
+                + "jacket). They are restored only below --files. Remove the cause, and start the program from the "
+                + "beginning. If everything outside --files may be lost, add --ignore / instead."
+                + (Records(folder, "program-").Select(one => one.Name).ToArray() is [_, ..] programs
+                    ? $" The jacket was missing in {UncoveredPaths.Quoted(programs)}."
+                    : "")),
+        ];
+
+    /// <summary>Code in an ignored directory may write elsewhere, so --ignore must name the file itself.</summary>
+    internal static StatusProblem[] InlineCalls(GroupFolder folder, UncoveredPaths uncovered) =>
+        Records(folder, "code-").Select(one => one.Name).Where(one => !uncovered.IsNamed(one)).ToArray()
+            is not [_, ..] files || uncovered.IsIgnored("/") ? [] :
+        [
+            new(
+                StatusProblem.UnrecordedWrites,
+                $"The code in {UncoveredPaths.Quoted(files)} has system calls that bypass the jacket, or generates "
+                + "code that may have them. Its file changes are restored only below --files. If it writes nowhere "
+                + "else, add the path of that code to --ignore."),
+        ];
 
     /// <summary>Adds what has happened since the server's report, from any process.</summary>
     internal static GroupStatus Update(GroupStatus status, GroupFolder folder)
@@ -64,6 +103,18 @@ internal sealed class UncoveredWrites
     internal GroupStatus AddTo(GroupStatus status) =>
         status with { Problems = [.. status.Problems.Union(Problems)], Notes = [.. status.Notes.Union(Notes)] };
 
+    private static GroupStatus Reported(GroupFolder folder)
+    {
+        try
+        {
+            return GroupStatus.Read(folder, DateTimeOffset.UtcNow);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return new GroupStatus("", [], []); // a shutdown goes on, also with a dead disk
+        }
+    }
+
     /// <summary>The jacket's records of one kind (before/outside.c).</summary>
     private static IEnumerable<(string Link, string Name)> Records(GroupFolder folder, string prefix) =>
         from record in Directory.Exists(folder.Connections) ? NamedFiles.Inside(folder.Connections) : []
@@ -75,17 +126,7 @@ internal sealed class UncoveredWrites
 
     private void AddFiles(OutsideList list, GroupFolder folder)
     {
-        string[] missed = [.. list.Paths.Where(one => one.Value.State == OutsideState.Skipped).Select(one => one.Key)
-            .Concat(list.Overflow).Where(_uncovered.Contains)];
-        if (missed.Length > 0)
-        {
-            Problems.Add(new(
-                StatusProblem.UncoveredFiles,
-                $"A failover would lose the program's changes to {UncoveredPaths.Quoted(missed)}. Outside --files, "
-                + $"at most {OutsideCapture.PathsMax} readable files with {OutsideCapture.BytesMax >> 20} MiB in all "
-                + "are replicated. Add the directory to --files, or to --ignore if it may be lost."));
-        }
-
+        Problems.AddRange(Unreplicated(list, _uncovered));
         if (!list.IsComplete && !folder.UndoLog.IsComplete)
         {
             Notes.Add(
@@ -94,40 +135,7 @@ internal sealed class UncoveredWrites
                 + "inode numbers after a failover, which breaks SQLite. Start it from the beginning to fix both.");
         }
 
-        if (folder.UndoLog.HasLostSince(0) && !_uncovered.IsIgnored("/"))
-        {
-            string[] programs = [.. Records(folder, "program-").Select(one => one.Name)];
-            Problems.Add(new(
-                StatusProblem.UnrecordedWrites,
-                "Some file changes could not be recorded (full disk, no read permission, or a child without the "
-                + "jacket). They are replicated only below --files. Remove the cause, and start the program from the "
-                + "beginning. If everything outside --files may be lost, add --ignore / instead."
-                + (programs is [] ? "" : $" The jacket was missing in {UncoveredPaths.Quoted(programs)}.")));
-        }
-    }
-
-    /// <summary>Code in an ignored directory may write elsewhere, so --ignore must name the file itself.</summary>
-    private void AddInlineCalls(GroupFolder folder, bool hasBackup)
-    {
-        string[] files = [.. Records(folder, "code-").Select(one => one.Name).Where(one => !_uncovered.IsNamed(one))];
-        if (files is [] || _uncovered.IsIgnored("/"))
-        {
-            return;
-        }
-
-        string found = $"The code in {UncoveredPaths.Quoted(files)} has system calls that bypass the jacket, or "
-            + "generates code that may have them. ";
-        if (hasBackup)
-        {
-            Problems.Add(new(
-                StatusProblem.UnrecordedWrites,
-                found + "Its file changes are replicated only below --files. If it writes nowhere else, add the path "
-                + "of that code to --ignore."));
-        }
-        else
-        {
-            Notes.Add(found + "A restart reverts its changes only in open files and below --files.");
-        }
+        Problems.AddRange(Unrecorded(folder, _uncovered, 0));
     }
 
     /// <summary>Only a door promises that no output is repeated or undone. Without one, this is a note.</summary>

@@ -17,6 +17,9 @@ internal sealed class FileChangeUndo(UndoLog before, long sinceNs, DisplacedFile
     /// <summary>Files that have lost a name are found where they are kept, wherever else they are or were.</summary>
     private readonly Dictionary<FileId, string> _kept = before.KeptSince(sinceNs);
 
+    /// <summary>The paths that could not be restored.</summary>
+    internal List<string> Failed { get; } = [];
+
     internal void PutBack()
     {
         while (PutBackNext())
@@ -40,6 +43,7 @@ internal sealed class FileChangeUndo(UndoLog before, long sinceNs, DisplacedFile
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
+            Failed.Add(note.Path);
             tell($"'{note.Path}' could not be restored to its state at the checkpoint: {e.Message}");
         }
 

@@ -37,6 +37,9 @@ internal enum LayoutField
     /// <summary>Absent in release 0.5.0 and earlier.</summary>
     Input,
     AwaitsWriter,
+
+    /// <summary>Absent in release 0.6.0 and earlier.</summary>
+    InputState,
 }
 
 /// <summary>Identifies a file's content on the machine that took a checkpoint.</summary>
@@ -85,6 +88,8 @@ internal sealed class ProcessResources
 
     /// <summary>Whether its jacket marks the input that the group has inherited.</summary>
     internal bool MarksInputs => _layout.Length > (int)LayoutField.AwaitsWriter;
+
+    internal bool HasInputStates => _layout.Length > (int)LayoutField.InputState;
 
     internal int this[LayoutField field] => _layout[(int)field];
 

@@ -1,5 +1,17 @@
 namespace Ccr.Artemis;
 
+/// <summary>The state of an input at a checkpoint (jacket/save/inputs.h).</summary>
+[Flags]
+internal enum InputStates
+{
+    None = 0,
+
+    /// <summary>It has no writer any more.</summary>
+    Closed = 1,
+    Unread = 2,
+    Carried = 4,
+}
+
 /// <summary>One struct descriptor in the header of a process.</summary>
 internal sealed class SavedDescriptor(ProcessResources process, int offset)
 {
@@ -40,6 +52,15 @@ internal sealed class SavedDescriptor(ProcessResources process, int offset)
     internal int? InheritedInput => process.MarksInputs
         ? (this[LayoutField.Input] == 0 ? null : (int)this[LayoutField.Input] - 1)
         : (IsUnmarkedInput ? 0 : null);
+
+    /// <summary>For an inherited input, and for a FIFO's reader. Null if the jacket does not tell.</summary>
+    internal InputStates? Input => process.HasInputStates ? (InputStates)this[LayoutField.InputState] : null;
+
+    /// <summary>Whether the checkpoint has the data that was waiting to be read.</summary>
+    internal bool HasContent => this[LayoutField.UnreadBytes] > 0;
+
+    /// <summary>Whether it is an end of a pipe through which the group itself can write.</summary>
+    internal bool FeedsPipe => IsWritable && (this[LayoutField.Mode] & KindBits) == Fifo;
 
     /// <summary>The directory from which a Unix socket was bound to a relative name.</summary>
     internal string? BoundFrom =>

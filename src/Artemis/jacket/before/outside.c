@@ -85,11 +85,6 @@ void outside_program(const char *name)
     record("program-", name);
 }
 
-void outside_input(void)
-{
-    record("input-", "inherited");
-}
-
 static void record_unix(const char *direction, const struct sockaddr *address, socklen_t length)
 {
     char text[NAME_BYTES] = "";

@@ -25,9 +25,6 @@ void outside_code(const char *path);
 /* A program that runs without the jacket. */
 void outside_program(const char *name);
 
-/* The group has inherited input that a restart cannot repeat. */
-void outside_input(void);
-
 /* The names that the group has created, and the paths of such code, are part of each process's checkpoint. */
 void outside_saved(void);
 void outside_restored(void);

@@ -84,6 +84,8 @@ int join_group(char **arguments)
     struct join_request request = describe_caller();
     int record = record_of(arguments + 1), channel = reach_init(arguments[0]);
     int signals = watch_signals_to_pass(&request.blocked);
+    if (request.open_streams & 1)
+        watch_inputs(&options, 1);
     ask(channel, &request, record);
     int status = pass_signals_on(&options, channel, signals);
     if (status < 0)

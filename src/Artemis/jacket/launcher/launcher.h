@@ -72,6 +72,11 @@ size_t count_of(char *const *strings);
 /* crash_codes.c */
 int is_crash_code(const struct options *options, int code);
 
+/* inputs.c. The first comes before the program starts, and the last when the descriptor of the second is readable. */
+void watch_inputs(const struct options *options, int only_standard);
+int input_events(void);
+void record_inputs(const struct options *options);
+
 /* secrets.c. The first returns 0 or an errno, the second a descriptor to poll or -1. */
 int hide_secrets(const struct options *options);
 int watch_secrets(const struct options *options);

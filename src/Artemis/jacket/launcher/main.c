@@ -142,6 +142,8 @@ int main(int count, char **arguments)
         write_record(options.launch_file, &launch);
     fix_addresses();
     enter_namespaces(&options);
+    if (!options.sandbox)
+        watch_inputs(&options, options.restart);
     hide_async_io(launch.environment);
     return supervise(&launch, &options);
 }

@@ -58,11 +58,14 @@ int pass_signals_on(const struct options *options, int channel, int signals)
         {.fd = channel, .events = POLLIN},
         {.fd = signals, .events = POLLIN},
         {.fd = watch_secrets(options), .events = POLLIN},
+        {.fd = input_events(), .events = POLLIN},
     };
     for (;;) {
         struct notice notice;
         if (poll(waits, sizeof waits / sizeof *waits, -1) < 0)
             continue;
+        if (waits[3].revents)
+            record_inputs(options);
         if (waits[0].revents) {
             ssize_t got = recv(channel, &notice, sizeof notice, 0);
             if (got >= 0 || errno != ECONNRESET) /* that only says that a signal came too late */
@@ -99,6 +102,7 @@ int supervise(const struct launch *launch, const struct options *options)
         fail(EXIT_KERNEL, "the first process of the new namespace cannot be made: %s.", strerror(errno));
     if (init == 0) {
         close(channels[0]);
+        close(input_events());
         run_init(launch, options, channels[1], &users_mask);
     }
     close(channels[1]);

@@ -77,6 +77,7 @@ struct descriptor {
     int32_t owner_signal;    /* F_SETSIG */
     uint32_t seals;          /* memfd */
     uint32_t input;          /* 1 + the number as which the group has inherited it (inputs.h), or 0 */
+    uint32_t input_state;    /* enum input_state, also of a FIFO */
     struct socket_options options;
     struct socket_alias alias;
 };

@@ -1,13 +1,15 @@
 #define _GNU_SOURCE
 #include "inputs.h"
 #include <fcntl.h>
+#include <poll.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include "common.h"
 #include "joined_streams.h"
 #include "names.h"
-#include "outside.h"
 #include "syscalls.h"
+#include "text.h"
 
 static bool is_input(int64_t fd, uint32_t mode)
 {
@@ -47,8 +49,6 @@ void inputs_survey(bool is_restart)
         return;
     }
     each_number_in("/proc/self/fd", survey_one, 0);
-    if (COMMON->input_count)
-        outside_input();
 }
 
 static int64_t given_as(const struct descriptor *descriptor)
@@ -59,11 +59,28 @@ static int64_t given_as(const struct descriptor *descriptor)
     return is_joined_input(descriptor) ? 0 : -1;
 }
 
+/* The launcher's record goes into the checkpoint, so that a backup has it too. */
+static bool has_carried_data(const struct descriptor *descriptor)
+{
+    char link[GROUP_PATH_BYTES];
+    struct stat file;
+    struct writer writer = in_group_folder(link, CARRIED_RECORD);
+    write_number(&writer, descriptor->inode, 16);
+    return RAW(SYS_newfstatat, AT_FDCWD, link, &file, AT_SYMLINK_NOFOLLOW) == 0;
+}
+
 void input_save(struct descriptor *descriptor)
 {
     int64_t number = given_as(descriptor);
-    if (number < 0 || !is_input(descriptor->fd, descriptor->mode))
+    bool is_fifo = S_ISFIFO(descriptor->mode) && string_at(descriptor->path)[0] == '/';
+    if ((number < 0 && !is_fifo) || !is_input(descriptor->fd, descriptor->mode))
         return;
-    descriptor->input = (uint32_t)number + 1;
-    outside_input();
+    int unread = 0;
+    struct pollfd end = {(int)descriptor->fd, POLLRDHUP, 0};
+    RAW(SYS_poll, &end, 1, 0); /* first: nothing arrives after the end */
+    RAW(SYS_ioctl, descriptor->fd, FIONREAD, &unread);
+    descriptor->input = (uint32_t)(number + 1);
+    descriptor->input_state = (end.revents & (POLLHUP | POLLRDHUP) ? INPUT_CLOSED : 0) |
+                              (unread > 0 ? INPUT_UNREAD : 0) |
+                              (number >= 0 && has_carried_data(descriptor) ? INPUT_CARRIED : 0);
 }

@@ -45,6 +45,7 @@ static const uint16_t layout[] = {
     1, /* the version of the regions' attributes: they are complete, and droppable memory has no pages */
     OF_DESCRIPTOR(input),
     OF_DESCRIPTOR(values[1]),
+    OF_DESCRIPTOR(input_state),
 };
 
 void layout_save(void)

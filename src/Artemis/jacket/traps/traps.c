@@ -92,7 +92,7 @@ static bool has_stub(void)
 /* Such a program also runs without the filter. So it gets one only if its descendants keep working. */
 static void trap_inline_calls(void)
 {
-    if (!calls_are_trapped && executable_has_inline_calls() && keep_is_for_backup() && has_stub() &&
+    if (!calls_are_trapped && executable_has_inline_calls() && has_stub() &&
         (COMMON->has_own_network || tracer_is_possible()))
         filter_install();
 }

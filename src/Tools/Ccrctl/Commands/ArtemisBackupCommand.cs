@@ -95,7 +95,8 @@ internal static class ArtemisBackupCommand
 
         GroupSettings settings =
             ArtemisRunCommands.SettingsOf(backup.Folder) with { OwnOptions = backup.Settings.OwnOptions };
-        return await ArtemisRunCommands.GoOnAsync(options, parse, backup.Folder, settings, (null, true), cancellation);
+        return await ArtemisRunCommands.GoOnAsync(
+            options, parse, backup.Folder, settings, new(IsTakeOver: true), cancellation);
     }
 
     /// <summary>Until it is told to stop; null: the program is lost, and is to go on here.</summary>

@@ -61,10 +61,11 @@ internal static class ArtemisRunCommands
         {
             Description = "continue without backup and witness; use only if the program runs nowhere else",
         };
+        Option<bool> acceptLoss = AcceptLossOption();
         ArtemisOutsideOptions outside = new();
         Command command = new("restart", "Resumes a dead program from its last committed checkpoint")
         {
-            name, at, every, alone,
+            name, at, every, alone, acceptLoss,
         };
         outside.AddTo(command);
         command.SetAction((parse, cancellation) =>
@@ -87,15 +88,21 @@ internal static class ArtemisRunCommands
             }
 
             settings = outside.AtRestart(parse.GetValue(alone) ? Alone(folder, settings) : settings, parse, folder);
-            return GoOnAsync(options, parse, folder, settings, (parse.GetValue(at), false), cancellation);
+            Resumption how = new(parse.GetValue(at), AcceptsLoss: parse.GetValue(acceptLoss));
+            return GoOnAsync(options, parse, folder, settings, how, cancellation);
         });
         return command;
     }
 
+    public static Option<bool> AcceptLossOption() => new(RestartLosses.Flag)
+    {
+        Description = "resume the program even if it loses input, or finds files of another time",
+    };
+
     /// <summary>Starts the program again, and serves it until it ends.</summary>
     public static Task<int> GoOnAsync(
         ArtemisOptions options, ParseResult parse, GroupFolder folder, GroupSettings settings,
-        (long? At, bool IsTakeOver) how, CancellationToken cancellation) =>
+        Resumption how, CancellationToken cancellation) =>
         ServeAsync(options, folder, settings, how.IsTakeOver, async (host, launcher) =>
         {
             RestartReport report = await RestartAsync(options, parse, host, folder, how, launcher, cancellation);
@@ -121,7 +128,7 @@ internal static class ArtemisRunCommands
     }
 
     private static async Task<RestartReport> RestartAsync(
-        ArtemisOptions options, ParseResult parse, GroupHost host, GroupFolder folder, (long? At, bool IsTakeOver) how,
+        ArtemisOptions options, ParseResult parse, GroupHost host, GroupFolder folder, Resumption how,
         Launcher launcher, CancellationToken cancellation)
     {
         TaskCompletionSource isChecked = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -135,6 +142,7 @@ internal static class ArtemisRunCommands
                     {
                         At = how.At,
                         IsTakeOver = how.IsTakeOver,
+                        AcceptsLoss = how.AcceptsLoss,
                         RollBack = SettingsOf(folder).Node is { } node ? RollBackAt(new NodeLayout(node)) : null,
                         Tell = options.Terminal.Error.WriteLine,
                         Progress = told is null ? null : (done, _) => told(done),
@@ -286,4 +294,7 @@ internal static class ArtemisRunCommands
             };
         }
     }
+
+    /// <summary>The parts of a <see cref="RestartRequest"/> that a command chooses.</summary>
+    internal sealed record Resumption(long? At = null, bool IsTakeOver = false, bool AcceptsLoss = false);
 }

@@ -43,13 +43,25 @@ internal static class ArtemisStopCommands
     public static Command Switchover(ArtemisOptions options)
     {
         Argument<string> name = ArtemisOptions.GroupArgument();
-        Command command = new("switchover", "Moves a running program to its backup; run it on the primary") { name };
+        Option<bool> acceptLoss = ArtemisRunCommands.AcceptLossOption();
+        Command command = new("switchover", "Moves a running program to its backup; run it on the primary")
+        {
+            name, acceptLoss,
+        };
         command.SetAction(async (parse, cancellation) =>
         {
             GroupFolder folder = options.ExistingOf(parse, parse.GetRequiredValue(name));
-            string[] warnings = UncoveredWrites.WarningsForMove(folder);
+            string[] losses = UncoveredWrites.LossesOfMove(folder);
+            if (losses.Length > 0 && !parse.GetValue(acceptLoss) && folder.Member is not null)
+            {
+                throw new CommandFailedException(
+                    ExitCodes.Refused,
+                    $"'{folder.Name}' keeps running here. {string.Join(' ', losses)} To move it anyway, repeat the "
+                    + $"command with {acceptLoss.Name}.");
+            }
+
             string result = await SendAsync(folder, GroupControl.Switchover, cancellation);
-            Array.ForEach(warnings, warning => options.Terminal.Error.WriteLine($"ccrctl: {warning}"));
+            Array.ForEach(losses, loss => options.Terminal.Error.WriteLine($"ccrctl: Warning: {loss}"));
             return Print(options, parse, folder, result);
         });
         return command;

@@ -30,6 +30,7 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
 
     private readonly ArtemisProgramOptions _program = new(options);
     private readonly ArtemisCrashOptions _crashes = new();
+    private readonly Option<bool> _acceptLoss = ArtemisRunCommands.AcceptLossOption();
     private readonly Option<string?> _onTakeOver = ArtemisBackupCommand.OnTakeOverOption();
     private readonly Option<string> _takeOver = new("--take-over")
     {
@@ -52,6 +53,7 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
         command.Options.Add(_takeOver);
         command.Options.Add(_onTakeOver);
         command.Options.Add(_parts);
+        command.Options.Add(_acceptLoss);
         command.Options.Add(_crashes.Codes);
         command.Options.Add(_crashes.Anew);
         command.SetAction(async (parse, cancellation) =>
@@ -206,7 +208,8 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
                     return await KeepBackupAsync(parse, plan, backup, cancellation);
                 case ServiceStep.Restart:
                     return await ArtemisRunCommands.GoOnAsync(
-                        options, parse, folder, ForRestart(folder, plan.Settings), (null, false), cancellation);
+                        options, parse, folder, ForRestart(folder, plan.Settings),
+                        new(AcceptsLoss: parse.GetValue(_acceptLoss)), cancellation);
                 default:
                     await ResolveInDoubtAsync(folder, plan.Settings, cancellation);
                     ArtemisRunCommands.RefuseOccupied(folder, anew: true);

@@ -31,7 +31,7 @@ public sealed class RestartTests
     }
 
     [Fact]
-    public async Task A_checkpoint_that_a_restart_went_back_behind_says_what_it_cannot_put_back()
+    public async Task A_checkpoint_that_a_restart_went_back_behind_is_resumed_only_with_its_loss()
     {
         await using ServerBench bench = await ServerBench.StartAsync();
         FakeJacket jacket = await bench.ProgramAsync();
@@ -42,8 +42,14 @@ public sealed class RestartTests
         {
             jacket.Dispose();
             File.Delete(Path.Combine(bench.Folder.Root, "member"));
+            if (at == 2)
+            {
+                await Assert.ThrowsAsync<CheckpointFailedException>(() => Restart(bench, program, new(), at).Report);
+            }
+
             TaskCompletionSource<string> told = new();
-            (Task<RestartReport> restarting, Task<FakeJacket> restored) = Restart(bench, program, told, at);
+            (Task<RestartReport> restarting, Task<FakeJacket> restored) =
+                Restart(bench, program, told, at, acceptsLoss: at == 2);
             await restarting.WaitAsync(TimeSpan.FromSeconds(20));
             jacket = await restored;
             Assert.Equal(said.Length > 0, told.Task.IsCompleted);
@@ -210,13 +216,14 @@ public sealed class RestartTests
 
     private static (Task<RestartReport> Report, Task<FakeJacket> Restored) Restart(
         ServerBench bench, FakeProgram program, TaskCompletionSource<string> told, long? at = null,
-        Action? rollBack = null, bool isTakeOver = false)
+        Action? rollBack = null, bool isTakeOver = false, bool acceptsLoss = false)
     {
         TaskCompletionSource<FakeJacket> restored = new();
         Task<RestartReport> report = bench.Server.RestartAsync(new RestartRequest
         {
             At = at,
             IsTakeOver = isTakeOver,
+            AcceptsLoss = acceptsLoss,
             Tell = line => told.TrySetResult(line),
             RollBack = rollBack is null
                 ? null

@@ -59,7 +59,7 @@ public sealed class JoinTests : IAsyncLifetime, IDisposable
         _work.Write("go", "");
 
         await serving;
-        Assert.Matches("^Warning: the program's standard input .*\nafter\n$", _work.Said()); // Shell gives it a pipe
+        Assert.Equal("after\n", _work.Said()); // its input is a pipe that has carried nothing
     }
 
     [Theory]

@@ -89,11 +89,13 @@ public sealed class LifeTests
         await program.KillAsync();
         await program.RestartAsync();
         Assert.DoesNotContain(
-            program.Log, line => line.Contains("Some files that the program changed", StringComparison.Ordinal));
+            program.Log, line => line.Contains("could not be recorded", StringComparison.Ordinal));
         work.Write("go", "");
         await SaidAsync(work, "no jacket here\nto the end\n");
 
         await program.KillAsync();
+        await Assert.ThrowsAsync<CheckpointFailedException>(() => program.RestartAsync());
+        program.AcceptsLoss = true;
         await program.RestartAsync();
 
         Assert.Contains(program.Log, line => line.Contains("a child without the jacket", StringComparison.Ordinal));

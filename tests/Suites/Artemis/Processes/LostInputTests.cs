@@ -3,57 +3,125 @@ using Ccr.TestSupport;
 
 namespace Ccr.Artemis.Processes;
 
-/// <summary>The status and the restart name input that cannot be repeated, and nothing else.</summary>
+/// <summary>A restart refuses to lose input, and is not stopped by input that it cannot lose.</summary>
 [Trait("Category", "Long")]
 public sealed class LostInputTests
 {
-    /// <param name="given">Python that prepares the launcher's descriptors.</param>
-    /// <param name="hasParent">Whether the group has two processes.</param>
-    /// <param name="named">What the warning calls the input. Null if there is none.</param>
+    private const string Pipe = "ours, theirs = os.pipe()";
+    private const string Pair = "ours, theirs = (one.detach() for one in socket.socketpair())";
+
+    /// <summary>It gives the launcher one end. A child keeps the other, and writes the file "send" to it.</summary>
+    private const string Producer = """
+        if not os.fork():
+            os.close(ours); parent = os.getppid()
+            while os.getppid() == parent:
+                if os.path.exists("send"):
+                    text = open("send").read(); os.write(theirs, text.rstrip(".").encode())
+                    if text.endswith("."): os.close(theirs)
+                    os.remove("send")
+                time.sleep(0.01)
+            os._exit(0)
+        """;
+
     [Theory]
-    [InlineData("give(os.pipe()[0], 0)", false, "standard input")]
-    [InlineData("give(os.pipe()[0], 0)", true, "standard input")]
-    [InlineData("give(socket.socketpair()[0].detach(), 0)", false, "standard input")]
-    [InlineData("give(os.pipe()[0], 63)", false, "descriptor 63")]
-    [InlineData("give(os.pipe()[0], 63)", true, "descriptor 63")]
-    [InlineData("give(os.open('/etc/passwd', os.O_RDONLY), 0); give(os.pipe()[1], 63)", false, null)]
-    [InlineData("give(socket.socketpair()[0].detach(), 1)", true, null)]
-    public async Task Only_an_inherited_pipe_or_socket_is_named(string given, bool hasParent, string? named)
+    [InlineData(Pipe, 0, false, "standard input")]
+    [InlineData(Pipe, 63, true, "descriptor 63")]
+    [InlineData(Pair, 0, true, "standard input")]
+    public async Task Input_that_was_read_after_the_checkpoint_stops_a_restart(
+        string ends, int number, bool hasParent, string named)
     {
-        string wrapper = "import os, socket, sys; give = os.dup2; os.closerange(3, 1000); "
-            + $"give(os.open('/dev/null', os.O_RDONLY), 0); {given}; os.execv(sys.argv[1], sys.argv[1:])";
-        await using Scripted script = new() { Wrapper = ["python3", "-c", wrapper] };
-        await script.StartAsync("own = os.pipe(), socket.socketpair()", hasParent);
+        await using Scripted script = await StartAsync(ends, number, hasParent);
 
-        GroupStatus status = UncoveredWrites.Update(new GroupStatus("single", [], []), script.Program.Folder);
-        await script.RestartFromNowAsync();
+        Task<string> read = script.AskAsync($"open('reads', 'w').close() or os.read({number}, 9)");
+        await Until.TrueAsync(() => File.Exists(script.PathOf("reads")), "the program reads");
+        await SendAsync(script, "data");
 
-        Assert.True(status.IsProtected);
-        Assert.Equal(named is not null, status.Notes.Contains(LostInput.Note));
-        Assert.Equal(
-            named is null ? [] : [true],
-            script.Program.Log.Where(line => line.Contains("cannot be repeated", StringComparison.Ordinal))
-                .Select(line => line.Contains($"program's {named} was", StringComparison.Ordinal)));
-        Assert.Equal("1", await script.AskAsync("1"));
+        Assert.Equal("b'data'", await read);
+        await AssertRefusedAsync(script, named);
     }
 
     [Fact]
-    public async Task A_restart_names_a_FIFO_that_is_written_from_outside()
+    public async Task Unread_input_stops_a_restart_although_its_writer_has_gone()
+    {
+        await using Scripted script = await StartAsync(Pipe, 0, hasParent: false);
+        await SendAsync(script, "data.");
+        await script.Program.TakeAsync();
+
+        await AssertRefusedAsync(script, "standard input");
+    }
+
+    /// <summary>A full stop closes the writer's end.</summary>
+    [Theory]
+    [InlineData(Pipe, "", "")]
+    [InlineData(Pipe, "", ".")]
+    [InlineData(Pair, "", ".")]
+    [InlineData(Pipe, "data.", "")]
+    [InlineData(Pair, "data.", "")]
+    public async Task Input_that_has_ended_or_carried_nothing_stops_no_restart(string ends, string before, string after)
+    {
+        await using Scripted script = await StartAsync(ends, 0, hasParent: false);
+        if (before != "")
+        {
+            await SendAsync(script, before);
+            Assert.Equal("b'data'", await script.AskAsync("os.read(0, 9)"));
+            await script.Program.TakeAsync();
+        }
+
+        await (after == "" ? Task.CompletedTask : SendAsync(script, after));
+        await script.Program.KillAsync();
+        await script.Program.RestartAsync();
+
+        Assert.Equal("1", await script.AskAsync("1"));
+        Assert.DoesNotContain(script.Program.Log, line => line.Contains("Warning", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task Of_all_FIFOs_only_one_that_was_written_from_outside_stops_a_restart()
     {
         await using Scripted script = new();
-        await script.StartAsync(
-            """
+        await script.StartAsync("""
             for name in "idle", "own", "fed": os.mkfifo(name); os.open(name, os.O_RDONLY | os.O_NONBLOCK)
-            os.open("own", os.O_WRONLY)
-            """,
-            hasParent: false);
-        await using FileStream fed = new(script.PathOf("fed"), FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
+            os.write(os.open("own", os.O_WRONLY), b"data")
+            """);
+        await using FileStream fed = new(script.PathOf("fed"), FileMode.Open, FileAccess.Write, FileShare.ReadWrite, 0);
+        await fed.WriteAsync("data"u8.ToArray());
+        await script.Program.TakeAsync();
 
-        await script.RestartFromNowAsync();
+        await AssertRefusedAsync(script, script.PathOf("fed"));
+    }
 
-        Assert.Contains(
-            script.PathOf("fed"),
-            Assert.Single(script.Program.Log, line => line.Contains("FIFO", StringComparison.Ordinal)),
-            StringComparison.Ordinal);
+    private static async Task<Scripted> StartAsync(string ends, int number, bool hasParent)
+    {
+        string wrapper = "import os, socket, sys, time; os.closerange(3, 1000); "
+            + $"os.dup2(os.open('/dev/null', os.O_RDONLY), 0); {ends}\n{Producer}\n"
+            + $"os.dup2(ours, {number}); os.execv(sys.argv[1], sys.argv[1:])";
+        Scripted script = new() { Wrapper = ["python3", "wrapper.py"] };
+        await File.WriteAllTextAsync(script.PathOf("wrapper.py"), wrapper);
+        await script.StartAsync("own = os.pipe(), socket.socketpair()", hasParent);
+        return script;
+    }
+
+    private static async Task SendAsync(Scripted script, string text)
+    {
+        await File.WriteAllTextAsync(script.PathOf("send.fresh"), text);
+        File.Move(script.PathOf("send.fresh"), script.PathOf("send"));
+        await Until.TrueAsync(() => !File.Exists(script.PathOf("send")), "it is sent");
+    }
+
+    private static async Task AssertRefusedAsync(Scripted script, string named)
+    {
+        Jacketed program = script.Program;
+        await Until.TrueAsync(
+            () => GroupStatus.Read(program.Folder, DateTimeOffset.UtcNow).Has(StatusProblem.LostInput),
+            "the group is not protected", limitMs: 60_000);
+        await program.KillAsync();
+
+        string refusal = (await Assert.ThrowsAsync<CheckpointFailedException>(() => program.RestartAsync())).Message;
+        program.AcceptsLoss = true;
+        await program.RestartAsync();
+
+        Assert.Matches($"{named} has carried data.*--accept-loss", refusal);
+        Assert.Single(program.Log, line => line.Contains("has carried data", StringComparison.Ordinal));
+        Assert.Equal("1", await script.AskAsync("1"));
     }
 }

@@ -6,8 +6,10 @@ namespace Ccr.Artemis.Processes;
 /// <summary>A restart keeps what the kernel reports of a mapping, also if no hook has seen it set.</summary>
 public sealed class MappingAttributeTests
 {
+    private static readonly string Library = $"{AppContext.BaseDirectory}programs/inline_memory.so";
+
     private static readonly string Setup = $$"""
-        inline = ctypes.CDLL("{{AppContext.BaseDirectory}}programs/inline_memory.so").call_inline
+        inline = ctypes.CDLL("{{Library}}").call_inline
         inline.restype = ctypes.c_long; MMAP, MADVISE, MLOCK2, MSEAL = 9, 28, 325, 462
         def call(*words):
             result = inline(*map(ctypes.c_long, (*words, 0, 0)[:5])); assert result >= 0, (words, result)
@@ -38,7 +40,7 @@ public sealed class MappingAttributeTests
     [Trait("Category", "Integration")]
     public async Task Attributes_from_inline_system_calls_survive_two_restarts()
     {
-        await using Scripted script = new();
+        await using Scripted script = new() { Ignored = Library };
         await script.StartAsync(Setup + """
             advice = dict(rr=1, sr=2, dc=10, hg=14, nh=15, dd=16)
             pages = {flag: changed(MADVISE, number) for flag, number in advice.items()}
@@ -61,7 +63,7 @@ public sealed class MappingAttributeTests
     public async Task A_large_process_does_not_read_smaps_in_the_pause_and_keeps_its_attributes(bool hasParent)
     {
         Kernel.Require(6, 7);
-        await using Scripted script = new();
+        await using Scripted script = new() { Ignored = Library };
         await script.StartAsync(Setup + Large + "pages = dict(dd=changed(MADVISE, 16))", hasParent);
         int smapsBytes = int.Parse(await script.AskAsync("len(open('/proc/self/smaps').read())"), null);
         await script.Program.TakeAsync();
@@ -90,7 +92,7 @@ public sealed class MappingAttributeTests
     public async Task A_change_just_before_the_pause_is_in_the_checkpoint(int type, string change, string flag, int end)
     {
         Kernel.Require(6, 11);
-        await using Scripted script = new();
+        await using Scripted script = new() { Ignored = Library };
         await script.StartAsync(Setup + Large + $$"""
             import signal
             libc = ctypes.CDLL(None); SIGACTION, PAUSE, JACKETS = 13, 34, 60
@@ -117,7 +119,7 @@ public sealed class MappingAttributeTests
     [Trait("Category", "Integration")]
     public async Task The_parts_of_a_file_mapping_merge_again_after_a_restart()
     {
-        await using Scripted script = new();
+        await using Scripted script = new() { Ignored = Library };
         await script.StartAsync(Setup + """
             MPROTECT = 10
             with open("mapped", "w+b") as file:
@@ -142,7 +144,7 @@ public sealed class MappingAttributeTests
     public async Task Droppable_memory_returns_empty_and_sealed_memory_whole(string pages, int content, bool hasParent)
     {
         Kernel.Require(6, 11);
-        await using Scripted script = new();
+        await using Scripted script = new() { Ignored = Library };
         await script.StartAsync(Setup + $"pages = dict({pages})", hasParent);
         for (int life = 0; life < 2; life++)
         {
@@ -157,7 +159,7 @@ public sealed class MappingAttributeTests
     public async Task A_guard_page_from_an_inline_system_call_survives()
     {
         Kernel.Require(6, 19);
-        await using Scripted script = new();
+        await using Scripted script = new() { Ignored = Library };
         await script.StartAsync(Setup + "guard = ctypes.c_long(changed(MADVISE, 102))");
 
         await script.RestartFromNowAsync();
@@ -172,7 +174,7 @@ public sealed class MappingAttributeTests
     public async Task Shared_memory_that_was_freed_without_madvise_returns_empty(string free)
     {
         Kernel.Require(6, 13);
-        await using Scripted script = new();
+        await using Scripted script = new() { Ignored = Library };
         await script.StartAsync(Setup + """
             libc = ctypes.CDLL(None); pidfd = os.pidfd_open(os.getpid())
             at = call(MMAP, 0, 8 << 20, 3, mmap.MAP_SHARED | mmap.MAP_ANONYMOUS); ctypes.memset(at, 7, 8 << 20)

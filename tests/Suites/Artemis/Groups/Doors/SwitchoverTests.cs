@@ -45,7 +45,7 @@ public sealed class SwitchoverTests
     }
 
     [Fact]
-    public async Task A_cache_that_is_too_large_to_be_replicated_only_causes_a_warning()
+    public async Task A_cache_that_is_too_large_to_be_replicated_is_left_behind_only_on_request()
     {
         using Processes.Support.Work work = new();
         NamedFiles.SetRights(work.Folder, 0x1ED);
@@ -55,9 +55,10 @@ public sealed class SwitchoverTests
         await cluster.UntilAsync(
             () => tokyo.Problems().SequenceEqual([StatusProblem.UncoveredFiles]), "the cache is the only problem");
 
-        Assert.True(await tokyo.ArtemisAsync("switchover") == 0, cluster.Said);
+        Assert.True(await tokyo.ArtemisAsync("switchover") == 1, cluster.Said);
+        Assert.Matches("keeps running here.*cache.*--accept-loss", tokyo.Said);
 
-        Assert.Matches("Files may have stayed on this node.*cache", tokyo.Said);
+        Assert.True(await tokyo.ArtemisAsync("switchover", "--accept-loss") == 0, cluster.Said);
     }
 
     private static async Task SwitchOverAsync(Cluster cluster, Task<int> running)

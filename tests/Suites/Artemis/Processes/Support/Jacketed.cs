@@ -44,6 +44,9 @@ internal sealed class Jacketed : IAsyncDisposable
     /// <summary>The command that the launcher is run through from now on.</summary>
     internal string[] Wrapper { get; set; } = [];
 
+    /// <summary>As --accept-loss, for the restarts from now on.</summary>
+    internal bool AcceptsLoss { get; set; }
+
     /// <summary>For the servers that start from now on.</summary>
     internal GroupSettings Settings { get; set; } = new();
 
@@ -123,6 +126,7 @@ internal sealed class Jacketed : IAsyncDisposable
         {
             At = at,
             RestoresFiles = restoresFiles,
+            AcceptsLoss = AcceptsLoss,
             Processor = processor ?? ProcessorCheck.Here,
             Tell = Note,
             Launch = launch => _ended = Shell(

@@ -30,6 +30,9 @@ internal sealed class Scripted : IAsyncDisposable
     /// <summary>Whether its files are captured as for a backup, although there is none.</summary>
     internal bool HasBackup { get; init; }
 
+    /// <summary>A path for --ignore, from the first restart on.</summary>
+    internal string? Ignored { get; init; }
+
     /// <summary>The data directory that the launcher takes for its node's.</summary>
     internal string? Node { get; init; }
 
@@ -59,6 +62,7 @@ internal sealed class Scripted : IAsyncDisposable
             await Program.ServeAnewAsync();
         }
 
+        Program.Settings = Program.Settings with { Ignored = Ignored is null ? null : [Ignored] };
         if (HasBackup)
         {
             new GroupSettings { Backup = "osaka" }.Write(Program.Folder.Root);
