@@ -106,6 +106,7 @@ internal sealed partial class Detection(SeededTree tree, int seeds, int limitSec
             .. Applications(detector), $"1..{(fault is null ? ApplicationControlSeeds : 10 * seeds)}",
             "--jobs", fault is null ? "2" : "1", "--until-failure", "--plan", fault?.Plan ?? "",
         ],
+        Detector.Artemis => [Program("Ccr.Artemis.Tests"), "Ccr.Artemis.Tests.ServerTests"],
         Detector.Core => [Program("Ccr.Core.Tests"), "Ccr.AtomicActions.Tests."],
         _ => [Program("Ccr.Storage.Tests"), ".Damage."],
     };

@@ -39,6 +39,9 @@ internal enum Detector
     /// <summary>The same simulator with applications that call each other.</summary>
     Services,
 
+    /// <summary>The tests of ARTEMIS's checkpoint server, with a real manager.</summary>
+    Artemis,
+
     /// <summary>The tests in Core/AtomicActions, for what few seeds meet.</summary>
     Core,
 

@@ -16,6 +16,7 @@ internal sealed class SeededTree(string repository, string root)
 
     private static readonly string[] Folders =
     [
+        "tests/Suites/Artemis", "tests/Programs/HostingWorker", "tests/Programs/Ledgers", "demo/Program", "deploy",
         "src", "asn1", "eng", "demo/Processes", "tests/Libraries", "tests/Suites/Core", "tests/Suites/Storage",
         "tests/Programs/FuzzTargets", "tests/Tools/Simulation", "tests/Tools/ApplicationSimulation",
     ];
@@ -110,6 +111,7 @@ internal sealed class SeededTree(string repository, string root)
             Detector.Simulator or Detector.Store => "tests/Tools/Simulation/Ccr.Simulation.csproj",
             Detector.Application or Detector.Services =>
                 "tests/Tools/ApplicationSimulation/Ccr.ApplicationSimulation.csproj",
+            Detector.Artemis => "tests/Suites/Artemis/Ccr.Artemis.Tests.csproj",
             Detector.Core => "tests/Suites/Core/Ccr.Core.Tests.csproj",
             _ => "tests/Suites/Storage/Ccr.Storage.Tests.csproj",
         });

@@ -1,5 +1,6 @@
 using Ccr.Artemis.Tests.Support;
 using Ccr.Client;
+using Ccr.Protocol.Messages;
 using Ccr.TestSupport;
 
 namespace Ccr.Artemis.Tests;
@@ -44,6 +45,8 @@ public sealed class ServerTests
         jacket.Program.Run(20);
         outcome = await TakeTwoPhaseAsync(bench, second, jacket, BranchVote.Ready);
         Assert.True(outcome.IsCommitted);
+        await Until.TrueAsync(
+            () => bench.Checkpoints[^1].Status == CheckpointStatus.Committed, "the checkpoint is committed");
         Assert.Equal(2, bench.Checkpoints[^1].Previous);
         bench.Holds(jacket, 3);
     }
@@ -237,6 +240,8 @@ public sealed class ServerTests
 
         await using CcrClient client = await bench.ClientAsync();
         Task<CcrOutcome> closing = await bench.PromiseAsync(jacket, client, second);
+        FoundBranch[] reported =
+            [.. new GroupBranches(bench.Server.Store, bench.Server.CheckpointLock, null!, []).Found()];
         await bench.StopServerAsync();
         second.Vote(BranchVote.Ready); // decided while the checkpoint server is away
 
@@ -246,6 +251,7 @@ public sealed class ServerTests
             ? CheckpointStatus.Committed
             : CheckpointStatus.RolledBack;
         await Until.TrueAsync(() => bench.Checkpoints[^1].Status == decided, $"recovery finds {decided}");
+        Assert.Contains(reported, one => one.State == FoundState.Ready);
         bench.Holds(jacket, 2);
     }
 
