@@ -18,7 +18,7 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
     private static readonly TimeSpan ReachableTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(1);
-    private readonly Slabs _slabs = new();
+    private readonly Slabs _slabs = new(options.Folder);
     private readonly BusyFiles _busyFiles = new();
     private readonly WriteTracker _writes = new(options.Folder);
     private readonly ManifestCapture _manifest = new(store);
@@ -39,6 +39,9 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
 
     /// <summary>How long the program was paused for nothing at the last checkpoint that failed.</summary>
     internal TimeSpan WastedPause { get; private set; }
+
+    /// <summary>The header of the last checkpoint that was stored, or null.</summary>
+    internal byte[]? LastHead { get; private set; }
 
     /// <summary>Takes a checkpoint and stores it; nothing is prepared yet.</summary>
     /// <exception cref="CheckpointFailedException">It could not be taken.</exception>
@@ -172,7 +175,7 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
         JacketConnection alone, FrozenGroup frozen, TimeSpan timeout, CancellationToken cancellation)
     {
         (HashSet<int> known, _lastFrozen) = (_lastFrozen, []);
-        if (!IsObserved || !known.Contains(alone.Pid) || !SandboxCheck.IsReady(alone.Pid))
+        if (!known.Contains(alone.Pid) || !SandboxCheck.IsReady(alone.Pid))
         {
             if (SandboxCheck.Objection(alone.Pid) is { } objection)
             {
@@ -182,6 +185,7 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
             await AwaitReachableAsync(() => SandboxCheck.Unreachable(alone.Pid), cancellation).ConfigureAwait(false);
         }
 
+        _slabs.Prepare(options.Folder.Init ?? alone.Pid);
         (frozen.Number, frozen.Before, frozen.Pid) = (store.NextNumber(), store.Live, alone.Pid);
         SingleProcessFreeze freeze = new(alone, frozen, _slabs[MemberHead.FirstSlot], options)
         {
@@ -207,6 +211,7 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
             await AwaitReachableAsync(() => ProcessFreezer.WhyNot(pid, init), cancellation).ConfigureAwait(false);
         }
 
+        _slabs.Prepare(init);
         await Task.WhenAll(options.Participants.Select(one => one.PausingAsync(cancellation))).ConfigureAwait(false);
         (frozen.Number, frozen.Pid) = (store.NextNumber(), init);
         ProcessFreezer freezer = new(jackets.All, init, frozen.Number, timeout, options.Time);
@@ -246,6 +251,7 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
         }
 
         StoredCheckpoint taken = store.Store(CheckpointOf(frozen, files));
+        LastHead = frozen.Head;
         foreach ((int slot, (long length, bool isFull)) in frozen.Slabs)
         {
             _slabs[slot].Used(length, isFull);
