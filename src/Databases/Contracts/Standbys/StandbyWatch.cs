@@ -83,8 +83,10 @@ internal sealed partial class StandbyWatch(string database, StandbySql sql, Func
             view = await NextAsync(query, life, view.Number, pauseMs, shares, cancel).ConfigureAwait(false);
         }
 
-        // The server itself has waited only for the write, and the position may be later.
-        return view.NeedsNoWait ? default : new(view.Reign, position, IsRead: true, view.Confirmed >= position);
+        // For a synchronous standby, the server itself has waited only for the write, and the position may be later.
+        return view is { NeedsNoWait: true, HasStandbys: true }
+            ? default
+            : new(view.Reign, position, IsRead: true, view.Confirmed >= position);
     }
 
     /// <summary>Takes a reading, and waits for nothing. Throws what the driver throws.</summary>

@@ -109,6 +109,23 @@ public sealed partial class StandbyTroubleTests(Servers servers, ITestOutputHelp
         await BecomesAsync(LastReplica, HealthStatus.Healthy);
     }
 
+    [Fact]
+    public async Task The_first_commit_of_a_process_that_has_never_seen_the_standby_is_reported_too()
+    {
+        (_, Db[] databases) = await StartShopAsync();
+        await CaughtUpAsync();
+        await StopReplicasAsync();
+        Link.Shut();
+        await Until.TrueAsync(
+            async () => await databases[1].AskAsync("SELECT count(*) FROM pg_stat_replication") == "0",
+            "the standby is disconnected");
+        string lost = await SellAsync(await StartShopAsync(databases, patience: 1), 1, databases);
+        await FailOverAsync();
+
+        Assert.False(await databases[1].HasAsync(1));
+        Assert.Contains(lost, await BecomesAsync(LastReplica, HealthStatus.Degraded, "heuristic damage"));
+    }
+
     [GeneratedRegex(@"ccrctl forget (\S+)")]
     private static partial Regex Forget();
 
