@@ -83,7 +83,8 @@ internal sealed class Cluster : IDisposable
     /// <param name="words">For "artemis run": further options, "--", and the command.</param>
     internal async Task StartAsync(params string[] words)
     {
-        Array.ForEach(All, machine => machine.Arguments = Etcd is null ? [] : ["--cluster", Etcd]);
+        string[] arguments = Etcd is null ? [] : ["--cluster", Etcd, "--Ccr:AcceptedRisks", "etcd-without-tls"];
+        Array.ForEach(All, machine => machine.Arguments = arguments);
         string witness = Etcd is null ? Witness.Name : "cluster";
         await Task.WhenAll(All.Select(StartNodeAsync)).ConfigureAwait(false);
         _ = Etcd is null ? Witness.CcrctlAsync("artemis", "witness", "--listen", $"{Witness.Address}:7403") : null;

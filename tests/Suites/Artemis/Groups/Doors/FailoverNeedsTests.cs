@@ -62,9 +62,10 @@ public sealed class FailoverNeedsTests : IDisposable
         await ReportsAsync("^protected");
 
         await Tokyo.RunAsync($"cd {Tokyo.Mounted}/groups/shop; mkdir -p connections; ln -s /a.so connections/code-1");
-        Assert.True(await Tokyo.ArtemisAsync("switchover") == 0, _cluster.Said);
+        Assert.NotEqual(0, await Tokyo.ArtemisAsync("switchover"));
+        Assert.True(await Tokyo.ArtemisAsync("switchover", "--accept-loss") == 0, _cluster.Said);
         Assert.True(await Osaka.ArtemisAsync("status", "--wait", "90s") == 0, _cluster.Said);
-        Assert.Contains("stayed on this node. The code in '/a.so'", Tokyo.Said, StringComparison.Ordinal);
+        Assert.Contains("Warning: The code in '/a.so'", Tokyo.Said, StringComparison.Ordinal);
         await ReportsAsync("'up' on osaka has --files");
         Assert.Equal(0, await Osaka.ArtemisAsync("stop", "--terminate"));
         Assert.Equal(0, await osaka.WaitAsync(Doored.Patience));
