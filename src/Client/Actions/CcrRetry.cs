@@ -135,7 +135,16 @@ internal static class CcrRetry
             await using (action.ConfigureAwait(false))
             {
                 action.State.Watch?.IsRetried = retries < options.RetriesMax;
-                await work(action, cancellation).ConfigureAwait(false);
+                try
+                {
+                    await work(action, cancellation).ConfigureAwait(false);
+                }
+                catch (CcrRefusedException e) when (action.State.FailedRequest is null)
+                {
+                    action.State.FailedRequest = new(RefusalCode.Asked, e.Refusal.Text); // the work's own reason
+                    throw;
+                }
+
                 CcrOutcome outcome = await action.TransCloseAsync(options.Answer, cancellation).ConfigureAwait(false);
                 if (retries < options.RetriesMax && action.Enlisted.Unanswered is { } running)
                 {

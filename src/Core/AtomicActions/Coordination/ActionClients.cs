@@ -74,7 +74,7 @@ internal sealed class ActionClients(Lane lane, Coordinator coordinator) : IDeadl
 
         _waiters.Add((session, null, message.Reference));
         bool taken = coordinator.Phase == ActionPhase.RollingBack
-            || coordinator.RollbackAsked(new Refusal(RefusalCode.Asked, "The Client asked for rollback."));
+            || coordinator.RollbackAsked(new(RefusalCode.Asked, "The Client asked for rollback."), message.Cause);
         if (!taken)
         {
             Forgo(session, message.Reference);

@@ -279,14 +279,14 @@ internal sealed class Coordinator : IDeadlineOwner
     }
 
     /// <summary>The Client, or an operator, asks for rollback.</summary>
-    internal bool RollbackAsked(Refusal why)
+    internal bool RollbackAsked(Refusal why, Refusal? cause)
     {
         if (!IsUndecided || Up is not null)
         {
             return false;
         }
 
-        StartRollback(why);
+        StartRollback(why, cause);
         return true;
     }
 
@@ -458,10 +458,10 @@ internal sealed class Coordinator : IDeadlineOwner
         Settled();
     }
 
-    private void StartRollback(Refusal why)
+    private void StartRollback(Refusal why, Refusal? cause = null)
     {
         Why = why;
-        _lane.TraceReason(Action, why);
+        _lane.TraceReason(Action, cause ?? why);
         Phase = ActionPhase.RollingBack;
         _lane.Deadlines.Clear(this, DeadlineKind.Action);
         _lane.Deadlines.Clear(this, DeadlineKind.Vote);

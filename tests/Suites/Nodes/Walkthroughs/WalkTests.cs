@@ -63,6 +63,17 @@ public sealed class WalkTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_trace_gives_the_reason_of_a_failed_step()
+    {
+        ProcessResult run = await CtlAsync("run", "--json", "tokyo.files:a write 1", "osaka.files:b add 1");
+
+        string action = JsonNode.Parse(run.Output)!["action"]!.GetValue<string>();
+        Assert.Contains(
+            "rolled back: osaka.files:b does not exist", (await CtlAsync("trace", action, "--json")).Output,
+            StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_node_stops_cleanly()
     {
         _tokyo!.Signal("TERM");

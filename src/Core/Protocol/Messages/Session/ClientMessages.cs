@@ -144,7 +144,7 @@ internal sealed record DoneCommit(long Reference, AtomicActionId Action, IReadOn
 internal sealed record TransRollback(long Reference, AtomicActionId Action)
     : SessionMessage, IActionMessage, IReferenceMessage
 {
-    /// <summary>The error that the Client had met before, or null. Only the list of rollbacks shows it.</summary>
+    /// <summary>The error that the Client had met before, or null. Only rollbacks and traces show it.</summary>
     public Refusal? Cause { get; init; }
 
     private protected override int Alternative => 9;
