@@ -17,8 +17,11 @@ internal sealed class FileChangeUndo(UndoLog before, long sinceNs, DisplacedFile
     /// <summary>Files that have lost a name are found where they are kept, wherever else they are or were.</summary>
     private readonly Dictionary<FileId, string> _kept = before.KeptSince(sinceNs);
 
+    /// <summary>The records that could not be applied, each with its file's present path and the reason.</summary>
+    private readonly List<(UndoRecord Note, string Path, string Why)> _failed = [];
+
     /// <summary>The paths that could not be restored.</summary>
-    internal List<string> Failed { get; } = [];
+    internal IEnumerable<string> Failed => _failed.Select(one => one.Path);
 
     internal void PutBack()
     {
@@ -26,6 +29,8 @@ internal sealed class FileChangeUndo(UndoLog before, long sinceNs, DisplacedFile
         {
             // One after the other.
         }
+
+        _failed.ForEach(one => tell($"'{one.Path}' could not be restored to its state at the checkpoint: {one.Why}"));
     }
 
     /// <summary>Undoes one change; false: there is none left.</summary>
@@ -39,15 +44,54 @@ internal sealed class FileChangeUndo(UndoLog before, long sinceNs, DisplacedFile
         try
         {
             PutBack(note);
+            ForgetFailuresAfter(note);
             _notes.IsUndone();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            Failed.Add(note.Path);
-            tell($"'{note.Path}' could not be restored to its state at the checkpoint: {e.Message}");
+            _failed.Add((note, note.Path, e.Message));
         }
 
         return true;
+    }
+
+    /// <summary>
+    /// The jacket records only the first change of a name after each checkpoint, and no change of a file that the
+    /// checkpoint holds. So a record of content can fail without harm, if an earlier record restores its whole file, or
+    /// gives its name to another one.
+    /// </summary>
+    private void ForgetFailuresAfter(UndoRecord applied)
+    {
+        for (int i = _failed.Count - 1; i >= 0; i--)
+        {
+            (UndoRecord note, string path, string why) = _failed[i];
+            bool isSameFile = applied.Id == note.Id;
+            if (note.Kind is not (UndoKind.Length or UndoKind.Content))
+            {
+                continue;
+            }
+
+            if (applied.Kind == UndoKind.Name && isSameFile)
+            {
+                _failed[i] = (note, applied.Path, why);
+            }
+            else if (applied.Kind == UndoKind.Moved && NamedFiles.LinkTarget(applied.Kept) is { } given
+                && SystemPaths.IsIn(path, given))
+            {
+                _failed[i] = (note, applied.Path + path[given.Length..], why);
+            }
+            else if (applied.Kind switch
+            {
+                UndoKind.Content => isSameFile,
+                UndoKind.Length => isSameFile && applied.Value == 0,
+                UndoKind.Exchanged or UndoKind.Metadata => false,
+                _ => SystemPaths.IsIn(path, applied.Path),
+            })
+            {
+                File.Delete(note.Link); // a repeated restart would apply it to the restored file
+                _failed.RemoveAt(i);
+            }
+        }
     }
 
     private void PutBack(UndoRecord note)

@@ -84,5 +84,10 @@ internal sealed class Work : IDisposable
         }
     }
 
-    public void Dispose() => Directory.Delete(Folder, recursive: true);
+    /// <summary>.NET cannot delete a file whose name is not UTF-8. Its error would hide that of the test.</summary>
+    public void Dispose()
+    {
+        using Process remove = Process.Start("rm", ["-rf", Folder]);
+        remove.WaitForExit();
+    }
 }
