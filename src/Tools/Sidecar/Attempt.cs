@@ -8,7 +8,8 @@ namespace Ccr.Sidecar;
 /// One run of the program's work: an attempt of a caller, or one request to a service. Connections and calls that show
 /// its token work in the transaction in which it was created.
 /// </summary>
-internal sealed class Attempt : IDisposable
+/// <param name="stopped">Cancelled when the transaction is rolled back.</param>
+internal sealed class Attempt(CancellationToken stopped) : IDisposable
 {
     public const string NotOpen =
         "No open transaction has this token. Connect in each transaction, and do not keep the connection.";
@@ -33,11 +34,22 @@ internal sealed class Attempt : IDisposable
     /// <summary>Cancelled when the work has ended.</summary>
     public CancellationToken Closing => _closing.Token;
 
-    /// <summary>The last error that the program got. If the program gives up, this error decides the retry.</summary>
+    /// <summary>Cancelled when the transaction is rolled back, also after the work has ended.</summary>
+    public CancellationToken Stopped => stopped;
+
+    /// <summary>The error for a statement or a call that comes after <see cref="Closing"/>.</summary>
+    public string WhyClosed => stopped.IsCancellationRequested
+        ? "The transaction was rolled back while the program worked, as at its timeout (timeoutMs)."
+        : NotOpen;
+
+    /// <summary>
+    /// The last error that the program got. If the program gives up, this error decides the retry. A later statement or
+    /// call that succeeds clears it, because the program has then handled the error.
+    /// </summary>
     public Exception? LastError { get; set; }
 
     /// <summary>The reason to report if the program gives up.</summary>
-    public Exception? Cause => _failure ?? LastError;
+    public Exception? Cause => _failure ?? LastError ?? _unfinished;
 
     /// <summary>The transaction must roll back, whatever the program answers.</summary>
     public Exception Fail(Exception why) => Interlocked.CompareExchange(ref _failure, why, null) ?? why;

@@ -13,9 +13,9 @@ internal sealed class OpenAttempts
     /// Runs the program's work with a new token for the current transaction. It ends, also by an exception, only when
     /// nothing of the program uses the transaction any more.
     /// </summary>
-    public async Task<(Attempt Attempt, T Result)> RunAsync<T>(Func<Attempt, Task<T>> work)
+    public async Task<(Attempt Attempt, T Result)> RunAsync<T>(Func<Attempt, Task<T>> work, CancellationToken stopped)
     {
-        using Attempt attempt = new();
+        using Attempt attempt = new(stopped);
         _byToken[attempt.Token] = attempt;
         try
         {

@@ -92,12 +92,14 @@ internal sealed class ControlSocket(CcrRuntime ccr, OpenAttempts attempts, Contr
             }
 
             _id = TransactionContext.Current!.Id.ToString();
-            (Attempt attempt, bool commits) = await attempts.RunAsync(async attempt =>
-            {
-                _answer = _lines.ReadAsync();
-                await stream.WriteAsync((open with { Id = _id, Token = attempt.Token }).ToLine(), cancellation);
-                return await CommitsAsync(cancellation);
-            });
+            (Attempt attempt, bool commits) = await attempts.RunAsync(
+                async attempt =>
+                {
+                    _answer = _lines.ReadAsync();
+                    await stream.WriteAsync((open with { Id = _id, Token = attempt.Token }).ToLine(), cancellation);
+                    return await CommitsAsync(cancellation);
+                },
+                cancellation);
             if (!commits)
             {
                 throw attempt.Cause ?? new InvalidOperationException("The program has rolled the transaction back.");

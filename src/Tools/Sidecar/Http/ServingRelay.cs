@@ -105,7 +105,8 @@ internal sealed partial class ServingRelay(CcrRuntime ccr, OpenAttempts attempts
         {
             try
             {
-                (Attempt attempt, response) = await attempts.RunAsync(one => SendAsync(request, one, cancellation));
+                (Attempt attempt, response) =
+                    await attempts.RunAsync(one => SendAsync(request, one, cancellation), cancellation);
                 Judge(response, attempt, HttpMessages.IsRead(http.Request));
             }
             catch (Exception e) when (e is not (RequestRejectedException or OperationCanceledException))
