@@ -143,6 +143,11 @@ internal sealed partial class XaBranch
             ? new AloneEnd(false, failed)
             : await _kind.DecideAsync(DecisionTable.KeyOf(Name), cancellation).ConfigureAwait(false);
 
+    private async ValueTask<AloneEnd> FinishAndCommitAloneAsync(CancellationToken cancellation) =>
+        await RunFinalStatementAsync(cancellation).ConfigureAwait(false) is { } failed
+            ? new AloneEnd(false, failed)
+            : await _kind.CommitAloneAsync(cancellation).ConfigureAwait(false);
+
     /// <summary>If the statement fails, the branch is rolled back, and the result says why.</summary>
     private async ValueTask<Refusal?> RunFinalStatementAsync(CancellationToken cancellation)
     {

@@ -204,15 +204,24 @@ internal sealed partial class XaBranch
             damage = TwoPhase!.Damage;
         }
 
+        if (Stage == BranchStage.Active && IsConnected && Connection.RollbackStatement is { } cleaning)
+        {
+            await Sql.TryExecuteAsync(Inner, cleaning).ConfigureAwait(false);
+        }
+
         DoneEnd end = await _kind.RollbackAsync(cancellation).ConfigureAwait(false);
         return end.Outcome == DoneOutcome.RolledBack ? damage ?? end : end;
     }
 
     /// <inheritdoc/>
-    public ValueTask<AloneEnd> CommitAloneAsync(CancellationToken cancellation) => _kind.CommitAloneAsync(cancellation);
+    public ValueTask<AloneEnd> CommitAloneAsync(CancellationToken cancellation) => Connection.RollbackStatement is null
+        ? _kind.CommitAloneAsync(cancellation)
+        : FinishAndCommitAloneAsync(cancellation);
 
     /// <inheritdoc/>
-    public AloneEnd CommitAlone() => _kind.CommitAlone();
+    public AloneEnd CommitAlone() => Connection.RollbackStatement is null
+        ? _kind.CommitAlone()
+        : Blocking.Run(FinishAndCommitAloneAsync(CancellationToken.None));
 
     /// <inheritdoc/>
     public bool DecidesFor(IApplicationBranch other) => other is XaBranch { Name.DecidedBy: not 0 } its

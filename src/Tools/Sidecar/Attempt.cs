@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Runtime.ExceptionServices;
 using System.Security.Cryptography;
 
@@ -20,7 +19,6 @@ internal sealed class Attempt(CancellationToken stopped) : IDisposable
     private readonly ExecutionContext _transaction = ExecutionContext.Capture()!;
     private readonly CancellationTokenSource _closing = new();
     private readonly TaskCompletionSource _unused = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly ConcurrentDictionary<string, SemaphoreSlim> _turns = new(concurrencyLevel: 1, capacity: 3);
     private readonly Lock _lock = new();
     private HashSet<string>? _requests;
     private Exception? _failure, _unfinished;
@@ -94,26 +92,6 @@ internal sealed class Attempt(CancellationToken stopped) : IDisposable
             }
         }
     }
-
-    /// <summary>The same for a connection to a database, of which only one works at a time.</summary>
-    public Task UseAsync(string database, Func<Task> use) => UseAsync(async () =>
-    {
-        SemaphoreSlim turn = _turns.GetOrAdd(database, static _ => new(1, 1));
-        if (!await turn.WaitAsync(SidecarLimits.Turn, Closing))
-        {
-            throw Fail($"Another connection to {database} is still open in this transaction. Use one at a time.");
-        }
-
-        try
-        {
-            ThrowUnlessComplete();
-            await use();
-        }
-        finally
-        {
-            turn.Release();
-        }
-    });
 
     /// <summary>Records a call. Returns false if an identical one was sent before.</summary>
     public bool TryAddRequest(string fingerprint)

@@ -1,9 +1,13 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Net.Sockets;
+
 namespace Ccr.Sidecar;
 
 /// <summary>
 /// A stream with at most one read and one write under way, for a loop that waits for several streams at once. A failure
 /// counts as the stream's end.
 /// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "A token source without a timer has nothing to dispose of.")]
 internal sealed class Wire(Stream stream)
 {
     private const int FirstBytes = 2_048;
@@ -12,6 +16,7 @@ internal sealed class Wire(Stream stream)
     private int _start, _end;
     private Task<int>? _reading;
     private Task? _writing;
+    private CancellationTokenSource? _interrupt = stream is NetworkStream ? new() : null;
 
     public ReadOnlySpan<byte> Input => _buffer.AsSpan(_start.._end);
 
@@ -48,18 +53,18 @@ internal sealed class Wire(Stream stream)
     }
 
     /// <summary>Begins a read, unless one is under way, or a chunk of input is still unused.</summary>
-    /// <param name="needsMore">True if the input is only a part of a message, which may be larger than a chunk.</param>
-    public void BeginRead(bool needsMore)
+    /// <param name="neededBytes">The size of a message that is needed whole. It may be larger than a chunk.</param>
+    public void BeginRead(int neededBytes = 0)
     {
-        int count = _end - _start;
-        if (_reading is not null || HasEnded || (count >= MessageBuffer.ChunkBytes && !needsMore))
+        (int count, int limit) = (_end - _start, Math.Max(neededBytes, MessageBuffer.ChunkBytes));
+        if (_reading is not null || HasEnded || count >= limit)
         {
             return;
         }
 
         // The buffer grows only with the bytes that have arrived, and not with a length that a message claims.
         bool grows = count == _buffer.Length || (_end == _buffer.Length && _end < MessageBuffer.ChunkBytes);
-        byte[] buffer = grows ? new byte[2 * _buffer.Length]
+        byte[] buffer = grows ? new byte[Math.Min(2 * _buffer.Length, limit)]
             : _buffer.Length > MessageBuffer.ChunkBytes && count < FirstBytes ? new byte[MessageBuffer.ChunkBytes]
             : _buffer;
         if (buffer != _buffer || _start > 0)
@@ -69,6 +74,25 @@ internal sealed class Wire(Stream stream)
 
         (_buffer, _start, _end) = (buffer, 0, count);
         _reading = ReadAsync(buffer.AsMemory(count));
+    }
+
+    /// <summary>Takes what has arrived at a socket, up to a chunk, and waits for nothing more.</summary>
+    public async Task DrainAsync()
+    {
+        if (_reading is { IsCompleted: false })
+        {
+            // The read may have taken bytes from the socket, and not have returned them yet.
+            await _interrupt!.CancelAsync();
+            await ((Task)_reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            (_reading, _interrupt) = (_reading.IsCanceled ? null : _reading, new());
+        }
+
+        for (Collect(); !HasEnded && Input.Length < MessageBuffer.ChunkBytes && ((NetworkStream)stream).DataAvailable;)
+        {
+            BeginRead();
+            await ((Task)_reading!).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            Collect();
+        }
     }
 
     /// <summary>Begins to write the messages, unless a write is under way. Returns true if it has taken them.</summary>
@@ -94,7 +118,8 @@ internal sealed class Wire(Stream stream)
         }
     }
 
-    private async Task<int> ReadAsync(Memory<byte> into) => await stream.ReadAsync(into);
+    private async Task<int> ReadAsync(Memory<byte> into) =>
+        await stream.ReadAsync(into, _interrupt?.Token ?? default);
 
     private async Task WriteAsync(ReadOnlyMemory<byte> bytes) => await stream.WriteAsync(bytes);
 

@@ -122,6 +122,12 @@ public class XaConnection : DbConnection, IStatementOwner
         set => (_first ?? this)._finalStatement = value;
     }
 
+    /// <summary>
+    /// Cleans a pooler's session before the branch is rolled back. If it is set, <see cref="FinalStatement"/> also runs
+    /// before a commit in one phase, because the pooler takes the session back after each of them.
+    /// </summary>
+    internal string? RollbackStatement { get; set; }
+
     /// <summary>A guarded connection of the driver's class on the same session; null if the driver has none.</summary>
     private DbConnection? Lent => _lent ??= LentConnection.CopyOf(this, Scope);
 

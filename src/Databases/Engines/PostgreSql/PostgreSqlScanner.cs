@@ -180,7 +180,8 @@ internal ref struct PostgreSqlScanner
         return isThere;
     }
 
-    private void Advance()
+    /// <summary>Skips the current token.</summary>
+    public void Advance()
     {
         ReadOnlySpan<char> text = AfterSpace(_rest);
         while (text is ['/', '*', ..])

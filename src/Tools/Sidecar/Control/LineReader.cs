@@ -34,7 +34,7 @@ internal sealed class LineReader(Stream stream)
             }
             else
             {
-                _wire.BeginRead(needsMore: true);
+                _wire.BeginRead();
                 await _wire.Reading!.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 _wire.Collect();
             }

@@ -8,7 +8,7 @@ namespace Ccr.Sidecar;
 /// <summary>The port for PostgreSQL's drivers. A connection's user name is a token.</summary>
 internal sealed class DriverPort(CcrRuntime ccr, OpenAttempts attempts) : IConnectionHandler
 {
-    private readonly ConcurrentDictionary<long, LentSession> _byCancelKey = [];
+    private readonly ConcurrentDictionary<long, SessionRelay> _byCancelKey = [];
 
     public ReadOnlyMemory<byte> Overloaded { get; } = Fatal(
         "53300", $"The sidecar has {SidecarLimits.Connections} connections, which is the limit. Close each connection "
@@ -44,7 +44,7 @@ internal sealed class DriverPort(CcrRuntime ccr, OpenAttempts attempts) : IConne
             switch (StartupMessage.Read(program.Input, out int length))
             {
                 case null:
-                    program.BeginRead(needsMore: true);
+                    program.BeginRead();
                     await Task.WhenAny(program.Reading!).WaitAsync(limit.Token);
                     program.Collect();
                     break;
@@ -78,7 +78,7 @@ internal sealed class DriverPort(CcrRuntime ccr, OpenAttempts attempts) : IConne
         {
             MessageBuffer offer = new();
             string declined = string.Concat(login.Extensions.Select(one => one + "\0"));
-            offer.AddNumbers('v', 3 << 16, login.Extensions.Count, declined);
+            offer.AddNumbers(Backend.NegotiateProtocolVersion, 3 << 16, login.Extensions.Count, declined);
             await program.FlushAsync(offer, stop);
         }
 
@@ -100,9 +100,10 @@ internal sealed class DriverPort(CcrRuntime ccr, OpenAttempts attempts) : IConne
         }
 
         SessionRelay? relay = null;
+        using MemoryBudget.Share memory = MemoryBudget.OfProcess.NewShare();
         try
         {
-            await attempt.UseAsync(known.Name, async () =>
+            await attempt.UseAsync(async () =>
             {
                 try
                 {
@@ -118,7 +119,8 @@ internal sealed class DriverPort(CcrRuntime ccr, OpenAttempts attempts) : IConne
         catch (Exception e) when (relay is null)
         {
             return Fatal(
-                (e as DbException)?.SqlState ?? "25000", e is OperationCanceledException ? Attempt.NotOpen : e.Message);
+                (e as DbException)?.SqlState ?? "25000",
+                e is OperationCanceledException ? attempt.WhyClosed : e.Message);
         }
 
         await relay!.RunDetachedAsync(stop);
@@ -126,15 +128,16 @@ internal sealed class DriverPort(CcrRuntime ccr, OpenAttempts attempts) : IConne
 
         async Task RelayAsync(LentSession session)
         {
-            SessionStart start = session.StartOf(login.Settings, RandomNumberGenerator.GetInt32(int.MaxValue));
-            _byCancelKey[start.CancelKey] = session;
+            long key = ((long)session.ProcessId << 32) | (uint)RandomNumberGenerator.GetInt32(int.MaxValue);
+            SessionMachine machine = new(new(session.Shared, login.Settings, key, memory));
+            _byCancelKey[key] = relay = new(program, machine, session, attempt);
             try
             {
-                await (relay = new(program, new SessionMachine(start))).RunAsync(session, attempt);
+                await relay.RunAsync();
             }
             finally
             {
-                _byCancelKey.TryRemove(start.CancelKey, out _);
+                _byCancelKey.TryRemove(key, out _);
             }
         }
     }

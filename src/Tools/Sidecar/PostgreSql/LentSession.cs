@@ -11,7 +11,13 @@ namespace Ccr.Sidecar;
 /// <summary>A branch's session, whose stream the sidecar uses behind Npgsql's back.</summary>
 internal sealed class LentSession
 {
-    private static readonly ConditionalWeakTable<object, Leftovers> LeftIn = [];
+    /// <summary>The wait for a server to end a session. A frozen one never answers.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(500);
+
+    private static readonly ConditionalWeakTable<XaBranch, Lazy<Task<LentSession>>> OfBranch = [];
+
+    /// <summary>Npgsql's values can be those of a program, after a service's rollback to a savepoint.</summary>
+    private static readonly ConditionalWeakTable<object, Dictionary<string, string>> FirstParameters = [];
 
     private readonly XaConnection _connection;
     private readonly object _connector;
@@ -22,49 +28,38 @@ internal sealed class LentSession
 
     private LentSession(XaConnection connection)
     {
-        _connection = connection;
-        _connector = NpgsqlNames.Connector.ValueOf(connection.Inner)!;
+        NpgsqlConnection inner = (NpgsqlConnection)connection.Inner;
+        (_connection, ProcessId) = (connection, inner.ProcessID);
+        _connector = NpgsqlNames.Connector.ValueOf(inner)!;
         _stream = (Stream)NpgsqlNames.Stream.ValueOf(_connector)!;
         Wire = new(_stream);
+        Shared = new(
+            connection.Branch.Level, FirstParameters.GetOrAdd(_connector, _ => ParametersOf(inner)),
+            connection.Branch.Where.Sessions.Pins);
+        (connection.FinalStatement, connection.RollbackStatement) = (Shared.BeforeCommit, Shared.BeforeRollback());
+
+        // Npgsql would do this only at the session's next use. Until then it could keep a function's locks.
+        connection.Releasing += static released => released.QueryAsync("DISCARD ALL");
     }
 
     public string Database => _connection.Branch.Database;
 
+    public int ProcessId { get; }
+
+    public SharedSession Shared { get; }
+
+    public SessionTurn Turn { get; } = new();
+
     /// <summary>Use it only in <see cref="RunAsync"/>.</summary>
     public Wire Wire { get; }
 
-    /// <summary>Opens the database's branch in the current transaction.</summary>
+    /// <summary>Opens the database's branch in the current transaction, unless it is open.</summary>
     public static async Task<LentSession> OpenAsync(CcrRuntime ccr, string database, CancellationToken cancellation)
     {
-        XaConnection connection = await ccr.OpenAsync(database, cancellation);
+        XaConnection connection = await ccr.OpenAsync(database, cancellation).AsTask().WaitAsync(cancellation);
         connection.Branch.ThrowUnlessConnected();
-
-        // Npgsql holds BEGIN back until its first statement. Behind a pooler, only a query gets the session's tag.
-        bool hasPooler = connection.Branch.Where.Sessions.Pins;
-        if (hasPooler || !DriverTraits.HasBegun(connection.Inner))
-        {
-            await using DbCommand command = connection.CreateCommand();
-            command.CommandText = hasPooler ? "SELECT" : "SHOW transaction_isolation";
-            await command.ExecuteNonQueryAsync(CancellationToken.None);
-        }
-
-        return new(connection);
-    }
-
-    /// <param name="settings">The driver's startup parameters.</param>
-    /// <param name="secret">The secret of cancel requests.</param>
-    public SessionStart StartOf(IReadOnlyDictionary<string, string> settings, int secret)
-    {
-        NpgsqlConnection inner = (NpgsqlConnection)_connection.Inner;
-        Dictionary<string, string> parameters = new(inner.PostgresParameters.Count, StringComparer.OrdinalIgnoreCase);
-        foreach ((string name, string value) in inner.PostgresParameters)
-        {
-            parameters[name] = Ascii.IsValid(value) ? value : Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(value));
-        }
-
-        return new(
-            _connection.Branch.Level, parameters, settings, ((long)inner.ProcessID << 32) | (uint)secret,
-            LeftIn.TryGetValue(_connector, out Leftovers? left) ? left : Leftovers.None);
+        return await OfBranch.GetOrAdd(connection.Branch, _ => new(() => BeginAsync(connection))).Value
+            .WaitAsync(cancellation);
     }
 
     /// <summary>
@@ -88,9 +83,6 @@ internal sealed class LentSession
         },
         _connection, by: null, CancellationToken.None);
 
-    /// <summary>Keeps the leftovers for the session's next connection.</summary>
-    public void Remember(Leftovers leftovers) => LeftIn.AddOrUpdate(_connector, leftovers);
-
     /// <summary>Sends the server a cancel request, if an exchange is running.</summary>
     public Task CancelAsync()
     {
@@ -110,12 +102,11 @@ internal sealed class LentSession
     public async Task DiscardAsync(Exception why, bool isBusy)
     {
         await _stream.DisposeAsync();
-        if (isBusy)
-        {
-            await ((ISessionBranch)_connection.Branch).AbortAsync(why.Message, static _ => { });
-        }
-
-        await SetRunning(false);
+        Task ending = Task.WhenAll(
+            isBusy ? ((ISessionBranch)_connection.Branch).AbortAsync(why.Message, static _ => { }) : Task.CompletedTask,
+            SetRunning(false));
+        await ending.WaitAsync(Patience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _cancelling = Task.CompletedTask; // it can no longer hit a commit
         NpgsqlNames.Break.InvokerFor(_connector)!.Invoke(_connector, why, false);
     }
 
@@ -126,6 +117,27 @@ internal sealed class LentSession
         _connection.Refuse(why);
         return new CcrRefusedException(why);
     }
+
+    private static async Task<LentSession> BeginAsync(XaConnection connection)
+    {
+        // Npgsql holds BEGIN back until its first statement. A pooler's session may need a tag, which takes a query.
+        XaDatabase database = connection.Branch.Where;
+        bool needsTag = database is { Sessions.Pins: true, SessionTag: { } tag }
+            && !database.Engine.TagTransaction(connection.Inner, tag, statement: "");
+        if (needsTag || !DriverTraits.HasBegun(connection.Inner))
+        {
+            await using DbCommand command = connection.CreateCommand();
+            command.CommandText = needsTag ? "SELECT" : "SHOW transaction_isolation";
+            await command.ExecuteNonQueryAsync(CancellationToken.None);
+        }
+
+        return new(connection);
+    }
+
+    private static Dictionary<string, string> ParametersOf(NpgsqlConnection connection) =>
+        connection.PostgresParameters.ToDictionary(
+            one => one.Key, one => Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(one.Value)),
+            StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Returns the cancel request under way.</summary>
     private Task SetRunning(bool isRunning)

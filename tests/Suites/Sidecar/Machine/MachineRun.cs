@@ -4,19 +4,45 @@ using System.Runtime.InteropServices;
 namespace Ccr.Sidecar.Tests;
 
 /// <summary>A machine between a script and a model server. A seed decides which bytes move next.</summary>
-internal sealed class MachineRun(Random random, byte[] script, ModelServer server, Leftovers? leftovers = null)
+internal sealed class MachineRun(Random random, byte[] script, ModelServer server, SharedSession? session = null)
 {
     private readonly List<byte> _unread = [], _received = [];
     private int _sent;
 
-    public SessionMachine Machine { get; } = NewMachine(leftovers);
+    public SessionMachine Machine { get; } = NewMachine(session);
 
     /// <summary>What the program has got after its greeting, without notices.</summary>
     public List<string> Responses =>
-        [.. Frontend.Take([.. _received]).Where(one => one.Type != 'N').Select(Frontend.Short).Skip(3)];
+        [.. Frontend.Take([.. _received]).Where(one => one.Type is not ('N' or 'S')).Select(Frontend.Short).Skip(3)];
 
-    public static SessionMachine NewMachine(Leftovers? leftovers = null) =>
-        new(new(IsolationLevel.ReadCommitted, [], new Dictionary<string, string>(), 1, leftovers ?? Leftovers.None));
+    public static SharedSession NewSession() =>
+        new(IsolationLevel.ReadCommitted, new Dictionary<string, string>(), hasPooler: false);
+
+    /// <summary>A machine that has its turn.</summary>
+    public static SessionMachine NewMachine(SharedSession? session = null, long memory = int.MaxValue)
+    {
+        SessionMachine machine = new(new(
+            session ?? NewSession(), new Dictionary<string, string>(), 1, new MemoryBudget(memory).NewShare()));
+        machine.TakeTurn();
+        return machine;
+    }
+
+    /// <summary>The messages that have arrived from the program, the last one perhaps in part.</summary>
+    public byte[] Arrived { get; private set; } = [];
+
+    /// <summary>Ends the work or the connection. The program sends nothing more.</summary>
+    public void End(bool leaves)
+    {
+        (Arrived, _sent) = (script[.._sent], script.Length);
+        if (leaves)
+        {
+            Machine.Leave([.. _unread]);
+        }
+        else
+        {
+            Machine.Close([.. _unread], "ended");
+        }
+    }
 
     /// <summary>Makes some steps, or all that remain.</summary>
     public void Run(int steps = int.MaxValue)
@@ -39,6 +65,13 @@ internal sealed class MachineRun(Random random, byte[] script, ModelServer serve
                 _sent += count;
                 int taken = Machine.FromProgram(CollectionsMarshal.AsSpan(_unread));
                 _unread.RemoveRange(0, taken);
+                Machine.TryEndTurn();
+                if (Machine.WantsTurn)
+                {
+                    Machine.TakeTurn();
+                    count++;
+                }
+
                 return count + taken;
             case 1:
                 Span<byte> output = CollectionsMarshal.AsSpan(server.Output);

@@ -25,6 +25,8 @@ internal sealed class ModelServer(bool isInBlock)
 
     public bool IsIdle => _input.Count + _held.Count + Output.Count == 0 && !_skips && !_isCopying && !_isUnsynced;
 
+    public bool HasPartOfStatement => _input is [(byte)'Q' or (byte)'P' or (byte)'B' or (byte)'E', ..];
+
     public IEnumerable<string> Names => _defined.Keys.Where(name => name.Length > 1);
 
     public void Receive(ReadOnlySpan<byte> bytes)
@@ -116,6 +118,9 @@ internal sealed class ModelServer(bool isInBlock)
                 break;
             case ["SELECT", string bytes]:
                 Send('D', new('x', int.Parse(bytes, System.Globalization.CultureInfo.InvariantCulture)));
+                break;
+            case ["DEALLOCATE", "ALL"]:
+                Names.Where(name => name[0] == 'S').ToList().ForEach(name => _defined.Remove(name));
                 break;
             case ["BEGIN"]:
                 _isInBlock = true;

@@ -25,7 +25,7 @@ public sealed class SeededSessionTests
     });
 
     [Fact]
-    public void Whenever_the_work_ends_only_what_the_program_was_told_can_commit()
+    public void Whenever_the_work_ends_a_commit_has_all_that_the_program_has_sent_and_was_told()
     {
         int committable = 0;
         ForSeeds(random =>
@@ -34,7 +34,7 @@ public sealed class SeededSessionTests
             MachineRun run = new(random, Script(random, isWild: random.Next(2) == 0), server);
             run.Run(random.Next(300));
 
-            (random.Next(2) == 0 ? run.Machine.Close : (Action)run.Machine.Leave)();
+            run.End(leaves: random.Next(2) == 0);
             run.Run();
 
             Assert.False(server.HasEndedBlock);
@@ -44,6 +44,10 @@ public sealed class SeededSessionTests
             {
                 committable++;
                 Assert.Equal(RowsTold(run.Responses), server.Rows);
+                ModelServer own = new(isInBlock: false);
+                own.Receive(run.Arrived);
+                Assert.False(own.HasPartOfStatement);
+                Assert.Equal(own.Rows, server.Rows);
             }
         });
         Assert.InRange(committable, 100, 900);
@@ -53,16 +57,16 @@ public sealed class SeededSessionTests
     public void The_next_connection_closes_the_statements_of_the_last() => ForSeeds(random =>
     {
         ModelServer server = new(isInBlock: true);
-        MachineRun first = new(random, Script(random, isWild: false), server);
+        SharedSession session = MachineRun.NewSession();
+        MachineRun first = new(random, [.. Script(random, isWild: false), .. Query("INSERT 0")], server, session);
         first.Run();
-        first.Machine.Close();
+        first.End(leaves: true);
 
-        MachineRun second = new(random, Query("INSERT last"), server, first.Machine.Leftovers);
+        MachineRun second = new(random, Query("INSERT last"), server, session);
         second.Run();
 
         Assert.Equal(["C:INSERT last", "Z:I"], second.Responses);
         Assert.Empty(server.Names);
-        Assert.Empty(second.Machine.Leftovers.Names);
     });
 
     [Theory]

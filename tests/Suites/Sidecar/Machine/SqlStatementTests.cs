@@ -11,9 +11,16 @@ public sealed class SqlStatementTests
     [InlineData("Rollback", "ROLLBACK;", "abort work")]
     [InlineData("SetTransaction", "SET TRANSACTION READ ONLY", "set local transaction_isolation = 'read committed'")]
     [InlineData("Copy", "COPY t FROM STDIN", "SELECT 1; copy t from stdin")]
-    [InlineData("Plain", "", "SELECT 'x; COMMIT'", "ROLLBACK TO a", "DO $$BEGIN NULL; END$$", "SET TIME ZONE 'UTC'")]
+    [InlineData("Plain", "SELECT 'x; COMMIT'", "DO $$BEGIN NULL; END$$", "SHOW a; SELECT 1", "ROLLBACK PREPARED 'a'")]
+    [InlineData("Inert", "", "LOCK t; SHOW a", "SET CONSTRAINTS ALL DEFERRED", "SET application_name = 'a'")]
+    [InlineData("RollbackTo", "ROLLBACK TO a", "rollback work to savepoint \"A\"")]
+    [InlineData("Execute", "EXECUTE a(1)", "EXPLAIN ANALYZE EXECUTE a", "CREATE TABLE t AS EXECUTE a")]
+    [InlineData("Several", "RESET ALL; SELECT 1", "SELECT 1; SELECT pg_advisory_lock(1)")]
+    [InlineData("Rejected", "SELECT pg_advisory_lock(1), pg_advisory_unlock(1)")]
+    [InlineData("Rejected", "SET \"transaction_isolation\" = $$serializable$$")]
+    [InlineData("Rejected", "DO $$BEGIN PERFORM pg_advisory_lock(1); PERFORM pg_advisory_unlock_all(); END$$")]
     [InlineData("Plain", "CREATE FUNCTION f() RETURNS int BEGIN ATOMIC SELECT 1; END", "SET TRANSACTION SNAPSHOT 'x'")]
-    [InlineData("Plain", "SET default_transaction_read_only TO off", "SET default_transaction_isolation TO DEFAULT")]
+    [InlineData("Set", "SET default_transaction_read_only TO off", "SET default_transaction_isolation TO DEFAULT")]
     [InlineData("Rejected", "COMMIT AND CHAIN", "ROLLBACK AND CHAIN", "PREPARE TRANSACTION 'x'", "SELECT 1; END")]
     [InlineData("Rejected", "BEGIN; SELECT 1", "/* /* */ */ COMMIT; SELECT 1", "COMMIT; COMMIT", "BEGIN NOW")]
     [InlineData("Rejected", "BEGIN ISOLATION LEVEL SERIALIZABLE", "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE")]
@@ -24,6 +31,30 @@ public sealed class SqlStatementTests
     public void Sql_has_its_kind_in_a_repeatable_read_transaction(string kind, params string[] texts) => Assert.All(
         texts, sql => Assert.Equal(kind, $"{SqlStatement.Of(sql, true, IsolationLevel.RepeatableRead).Kind}"));
 
+    [Theory]
+    [InlineData("timezone", "SET TIME ZONE 'UTC'", "set session \"TimeZone\" to 'UTC'")]
+    [InlineData("timezone", "SELECT set_config('TimeZone', f(1, 2), false)")]
+    [InlineData("timezone reset", "SET TIME ZONE LOCAL", "RESET TIME ZONE")]
+    [InlineData("timezone reset", "SELECT set_config('timezone', NULL, false)")]
+    [InlineData("session.id local", "SET LOCAL session.id = 1", "SELECT set_config(('session.id'), 'a', 't'::bool)")]
+    [InlineData("session_authorization reset", "SET SESSION AUTHORIZATION DEFAULT", "RESET SESSION AUTHORIZATION")]
+    [InlineData("search_path", "SET SCHEMA 'a'", "SELECT pg_catalog.\"set_config\" (E'search_path', '', FALSE)")]
+    [InlineData("", "SELECT 'set_config(1)' -- set_config(", "CREATE VIEW v AS SELECT set_config('a.b', '', false)")]
+    public void The_changed_setting_is_found(string change, params string[] texts) => Assert.All(texts, sql =>
+        Assert.Equal(change, string.Concat(
+            SqlStatement.Of(sql, true, IsolationLevel.ReadCommitted).Effects.Changes.Select(
+                one => one.Name + (one.IsLocal == true ? " local" : "") + (one.IsReset ? " reset" : "")))));
+
+    [Fact]
+    public void Sql_beyond_the_memory_budget_is_rejected_before_it_is_read()
+    {
+        SessionMachine machine = MachineRun.NewMachine(memory: 1 << 20);
+
+        machine.FromProgram(Frontend.Query(new(' ', 300_000)).AsSpan(0, 100));
+
+        Assert.Contains("together may take 1 MiB", machine.Violation, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_pipeline_cannot_hide_a_commit_behind_a_new_meaning_of_the_backslash()
     {
@@ -31,7 +62,7 @@ public sealed class SqlStatementTests
 
         machine.FromProgram(
         [
-            .. Frontend.Extended("SET standard_conforming_strings = off"),
+            .. Frontend.Extended("SELECT end_standard_strings()"),
             .. Frontend.Query(@"SELECT '\''; COMMIT; --'"),
         ]);
 

@@ -37,6 +37,23 @@ internal sealed class RawDriver : IDisposable
             ' ', (await ReadAsync(until)).Where(one => one.Type is not ('N' or 'S')).Select(Frontend.Short));
     }
 
+    /// <summary>Returns the first value of a query, or its SQLSTATE.</summary>
+    public async Task<string> ValueAsync(string sql)
+    {
+        (char Type, string Body) first =
+            (await ExchangeAsync(Frontend.Query(sql))).First(one => one.Type is 'D' or 'E');
+        return first.Type == 'D' ? first.Body[6..] : Frontend.Short(first);
+    }
+
+    /// <summary>Returns all responses up to the next ReadyForQuery.</summary>
+    public async Task<List<(char Type, string Body)>> ExchangeAsync(byte[] messages)
+    {
+        await WriteAsync(messages);
+        return await ReadAsync('Z');
+    }
+
+    public async Task WriteAsync(byte[] bytes) => await _socket.SendAsync(bytes);
+
     public void Dispose() => _socket.Dispose();
 
     private async Task<List<(char Type, string Body)>> ReadAsync(char until)

@@ -29,6 +29,7 @@ internal sealed class MessageBuffer
     public ReadOnlyMemory<byte> Take()
     {
         (_filling, _taken) = (_taken, _filling);
+        _filling = _filling.Capacity > 8 * ChunkBytes ? new() : _filling; // it has held a large statement
         _filling.ResetWrittenCount();
         return _taken.WrittenMemory;
     }
@@ -58,7 +59,7 @@ internal sealed class MessageBuffer
 
     /// <summary>Adds an error or a warning of the sidecar itself.</summary>
     public void AddReport(string severity, string code, string text) => Add(
-        severity == "WARNING" ? 'N' : 'E',
+        severity == "WARNING" ? Backend.NoticeResponse : Backend.ErrorResponse,
         Encoding.UTF8.GetBytes($"S{severity}\0V{severity}\0C{code}\0MCcr: {text.Replace('\0', ' ')}\0\0"));
 
     private void WriteHeader(char type, int bodyBytes)

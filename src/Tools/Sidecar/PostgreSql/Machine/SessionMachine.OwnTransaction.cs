@@ -1,23 +1,28 @@
 namespace Ccr.Sidecar;
 
-/// <content>The driver's own transaction, which is a savepoint of the branch.</content>
+/// <content>
+/// The driver's own transaction, which is a savepoint of the branch. A server would end more with it than a savepoint
+/// does: local settings, portals and cursors. It would do so after each statement outside BEGIN, too.
+/// </content>
 internal sealed partial class SessionMachine
 {
-    private const string Save = "SAVEPOINT ccr_own", Release = "RELEASE ccr_own";
-    private const string Undo = $"ROLLBACK TO ccr_own; {Release}", ReadOnly = "SET TRANSACTION READ ONLY";
+    private const string Save = $"SAVEPOINT {OwnName}", Release = $"RELEASE {OwnName}";
+    private const string Undo = $"ROLLBACK TO {OwnName}", ReadOnly = "SET TRANSACTION READ ONLY";
 
-    private Verdict RunOwn(SqlStatement statement, Sender sender)
+    /// <summary>The driver's BEGIN and then its savepoints, each with the settings at that time.</summary>
+    private readonly List<(string? Name, DriverSettings Settings)> _savepoints = [];
+
+    /// <summary>A server would count the statements before BEGIN in the same pipeline to that transaction.</summary>
+    private bool _hasWorkBeforeBegin;
+
+    /// <summary>True between the driver's own BEGIN and its end.</summary>
+    public bool IsInOwnTransaction => _savepoints.Count > 0;
+
+    private bool MustEndImplicitTransaction => HasTurn && !IsInOwnTransaction && !HasFailed
+        && (!_settings.Locals.IsEmpty || _portals.Count > (_portals.ContainsKey("") ? 1 : 0));
+
+    private IEnumerable<Step> RunOwn(SqlStatement statement)
     {
-        if (statement.Kind == SqlKind.Rejected)
-        {
-            return RefuseInOrder(RejectedCode, statement.Text);
-        }
-
-        if (MustWait())
-        {
-            return Verdict.Wait;
-        }
-
         if (statement.Kind == SqlKind.Commit && IsInOwnTransaction && HasFailed)
         {
             // PostgreSQL rolls back, and many drivers do not say so. The rest of the work must not commit without it.
@@ -26,50 +31,112 @@ internal sealed partial class SessionMachine
             statement = new(SqlKind.Rollback, "ROLLBACK");
         }
 
+        if (statement.Kind == SqlKind.Rollback && (IsInOwnTransaction ? _hasWorkBeforeBegin : _exchange.HasExecuted))
+        {
+            yield return Reject(
+                SqlStatement.EndsTransaction, "ROLLBACK cannot undo the statements that a pipeline has before BEGIN.");
+        }
+
         // The server ends READ ONLY with the savepoint.
-        string? sql = (statement.Kind, IsInOwnTransaction) switch
+        switch (statement.Kind, IsInOwnTransaction)
         {
-            (SqlKind.Begin, false) => statement.IsReadOnly ? $"{Save}; {ReadOnly}" : Save,
-            (SqlKind.Begin or SqlKind.SetTransaction, true) when statement.IsReadOnly => ReadOnly,
-            (SqlKind.Commit, true) => Release,
-            (SqlKind.Rollback, true) => Undo,
-            _ => null,
-        };
-        if (sql is not null)
-        {
-            Send(new('Q', sender, Own: statement), sql + "\0");
-            return Verdict.Drop;
+            case (SqlKind.Begin, false):
+                yield return statement.IsReadOnly ? Ask(Save, ReadOnly) : Ask(Save);
+                _savepoints.Add((null, _settings));
+                _hasWorkBeforeBegin = _exchange.HasExecuted;
+                break;
+            case (SqlKind.Begin or SqlKind.SetTransaction, true):
+                Warn(statement.Kind == SqlKind.Begin, "25001", "The driver's own transaction has already begun.");
+                yield return statement.IsReadOnly ? Ask(ReadOnly) : Ask();
+                break;
+            case (SqlKind.Commit, true):
+                yield return new(CommitOwn());
+                break;
+            case (SqlKind.Rollback, true):
+                yield return new(RollBackOwn());
+                break;
+            case (SqlKind.DiscardAll, _):
+                yield return IsInOwnTransaction ? Ask(statement.Text) : new(Discard()); // the server rejects the first
+                break;
+            default:
+                Warn(true, "25P01", $"{statement.Text} has no effect without the driver's own BEGIN.");
+                break;
         }
 
-        if (!IsInOwnTransaction)
-        {
-            ToProgram.AddReport("WARNING", "25P01", $"{statement.Text} has no effect without the driver's own BEGIN.");
-        }
-        else if (statement.Kind == SqlKind.Begin)
-        {
-            ToProgram.AddReport("WARNING", "25001", "The driver's own transaction has already begun.");
-        }
-
-        CompleteOwn(statement, sender, hasFailed: false);
-        return Verdict.Drop;
+        ToProgram.Add(Backend.CommandComplete, statement.Text + "\0");
     }
 
-    private void CompleteOwn(SqlStatement statement, Sender sender, bool hasFailed)
+    private void Warn(bool applies, string code, string text)
     {
-        if (!hasFailed)
+        if (applies)
         {
-            IsInOwnTransaction = statement.Kind == SqlKind.Begin
-                || (statement.Kind == SqlKind.SetTransaction && IsInOwnTransaction);
-            ToProgram.Add('C', statement.Text + "\0");
+            ToProgram.AddReport("WARNING", code, text);
+        }
+    }
+
+    /// <summary>CLOSE ALL also ends the cursors that a function has opened.</summary>
+    private IEnumerable<Step> CommitOwn()
+    {
+        string[] close = _session is { HasSnapshot: true, HeldCursors.Count: 0 } ? ["CLOSE ALL"] : [];
+        ClosePortals();
+        yield return Ask([.. close, .. UndoLocalSettings(), Release]);
+        _savepoints.Clear();
+        (_settings, _exchange.HasExecuted, HasGoneOn) = (_settings with { Locals = [] }, false, true);
+    }
+
+    private IEnumerable<Step> RollBackOwn()
+    {
+        yield return Ask(Undo, Release);
+        (_settings, _exchange.HasExecuted) = (_savepoints[0].Settings, false);
+        _savepoints.Clear();
+        _portals.Clear();
+        yield return _session.HasLocks ? KeepLocks() : default;
+    }
+
+    private IEnumerable<Step> EndImplicitTransaction()
+    {
+        ClosePortals();
+        yield return Ask(UndoLocalSettings());
+        _settings = _settings with { Locals = [] };
+    }
+
+    private void ClosePortals()
+    {
+        foreach (string name in _portals.Keys.Where(name => name != "" && !_session.HeldCursors.ContainsKey(name)))
+        {
+            Send(new(Frontend.Close, Sender.Own), $"{Frontend.Portal}{name}\0");
         }
 
-        _skips = hasFailed && sender == Sender.OwnExecute;
-        if (sender == Sender.OwnQuery)
+        _portals.Clear();
+    }
+
+    /// <summary>Outside BEGIN, a savepoint could undo the work of other connections.</summary>
+    private SqlStatement? RejectionOfSavepoint(SqlStatement statement) =>
+        statement.Kind is SqlKind.Savepoint or SqlKind.Release or SqlKind.RollbackTo && !IsInOwnTransaction
+            ? SqlStatement.Reject("25P01", "A savepoint can only be used after the driver's own BEGIN.")
+            : null;
+
+    private void NoteSavepoint(SqlKind kind, string name)
+    {
+        if (kind == SqlKind.Savepoint)
         {
-            AddReady();
+            _savepoints.Add((name, _settings));
+        }
+        else if (_savepoints.FindLastIndex(one => one.Name == name) is > 0 and int index)
+        {
+            _settings = kind == SqlKind.RollbackTo ? _savepoints[index].Settings : _settings;
+            index += kind == SqlKind.RollbackTo ? 1 : 0;
+            _savepoints.RemoveRange(index, _savepoints.Count - index);
         }
     }
 
     /// <summary>Outside its own transaction, a driver must see the status of autocommit.</summary>
-    private void AddReady() => ToProgram.Add('Z', !IsInOwnTransaction ? "I" : HasFailed ? "E" : "T");
+    private void AddReady()
+    {
+        ReportParameters();
+        char status = !IsInOwnTransaction ? Backend.Idle
+            : HasFailed ? Backend.InFailedTransaction
+            : Backend.InTransaction;
+        ToProgram.Add(Backend.ReadyForQuery, [(byte)status]);
+    }
 }

@@ -2,11 +2,11 @@ using System.Buffers.Binary;
 
 namespace Ccr.Sidecar;
 
-/// <content>The messages of the program.</content>
+/// <content>Reads the messages of the program, and decides which may go on.</content>
 internal sealed partial class SessionMachine
 {
-    /// <summary>The statements and portals that are not plain, by their names as in <see cref="Leftovers"/>.</summary>
-    private readonly Dictionary<string, SqlStatement> _special = new(StringComparer.Ordinal);
+    /// <summary>SQL is in the input, in a string of twice its size, and in the copy that is kept or sent.</summary>
+    private const int SqlCopies = 4;
 
     private enum Verdict
     {
@@ -15,13 +15,13 @@ internal sealed partial class SessionMachine
         Drop,
     }
 
-    /// <summary>True if the last input ended in a message that has to be read as a whole.</summary>
-    public bool NeedsMoreOfMessage { get; private set; }
+    /// <summary>The size of a message that has to be read as a whole, if the last input ended in one. Else 0.</summary>
+    public int NeededBytes { get; private set; }
 
     /// <summary>Returns the number of bytes that it has taken. The others have to be offered again.</summary>
     public int FromProgram(ReadOnlySpan<byte> input)
     {
-        NeedsMoreOfMessage = false;
+        NeededBytes = 0;
         int taken = 0;
         while (!IsFinished && taken < input.Length && ToServer.HasRoom && ToProgram.HasRoom)
         {
@@ -35,24 +35,31 @@ internal sealed partial class SessionMachine
             }
         }
 
+        if (taken == input.Length && _programRest.Bytes == 0 && !AwaitsServer)
+        {
+            _start.Memory.TryResize(Math.Min(_start.Memory.Bytes, _statements.Bytes));
+        }
+
         return taken;
     }
 
     /// <summary>The largest body of a message, and how much of it is inspected. The rest streams through.</summary>
     private static (int Limit, int Inspected) SizesOf(char type) => type switch
     {
-        'Q' or 'P' => (SidecarLimits.SqlBytes, SidecarLimits.SqlBytes),
-        'B' => (1 << 30, SidecarLimits.ShortMessageBytes),
-        'd' or 'F' => (1 << 30, 0),
-        'E' or 'D' or 'C' or 'f' => (SidecarLimits.ShortMessageBytes, SidecarLimits.ShortMessageBytes),
-        'S' or 'H' or 'c' or 'X' => (0, 0),
+        Frontend.Query or Frontend.Parse => (SidecarLimits.SqlBytes, SidecarLimits.SqlBytes),
+        Frontend.Bind => (1 << 30, SidecarLimits.ShortMessageBytes),
+        Frontend.CopyData or Frontend.FunctionCall => (1 << 30, 0),
+        Frontend.Execute or Frontend.Describe or Frontend.Close or Frontend.CopyFail =>
+            (SidecarLimits.ShortMessageBytes, SidecarLimits.ShortMessageBytes),
+        Frontend.Sync or Frontend.Flush or Frontend.CopyDone or Frontend.Terminate => (0, 0),
         _ => (-1, 0),
     };
 
     private int TakeHead(ReadOnlySpan<byte> input)
     {
         _holds &= AwaitsServer;
-        if (_holds || _phase is Phase.Starting or Phase.Closing || input.Length < MessageBuffer.HeaderBytes)
+        if (_holds || (IsInScript && !_isCopying) || WantsTurn || _phase is Phase.Starting or Phase.Closing
+            || input.Length < MessageBuffer.HeaderBytes)
         {
             return 0;
         }
@@ -60,27 +67,28 @@ internal sealed partial class SessionMachine
         char type = (char)input[0];
         long length = (long)BinaryPrimitives.ReadInt32BigEndian(input[1..]) - sizeof(int);
         (int limit, int inspected) = SizesOf(type);
-        bool isTooLong = type is 'Q' or 'P' && length > limit;
-        if (length < 0 || (length > limit && !isTooLong))
+        bool hasSql = type is Frontend.Query or Frontend.Parse;
+        if (length < 0 || (length > limit && !hasSql))
         {
             Malformed();
             return 0;
         }
 
         // A message that will be dropped is not collected first.
-        bool isRefused = _skips || IsDetached || isTooLong;
+        string? tooLarge = !hasSql || _skips || IsDetached ? null : WhyTooLarge(length);
+        bool isRefused = _skips || IsDetached || tooLarge is not null;
         int head = MessageBuffer.HeaderBytes + (isRefused ? 0 : (int)Math.Min(length, inspected));
         if (input.Length < head)
         {
-            NeedsMoreOfMessage = true;
+            NeededBytes = head;
             return 0;
         }
 
-        Verdict verdict = type == 'X' ? Terminate()
-            : _skips && type != 'S' ? Verdict.Drop
+        Verdict verdict = type == Frontend.Terminate ? Terminate()
+            : _skips && type != Frontend.Sync ? Verdict.Drop
             : IsDetached ? AnswerDetached(type)
             : _isCopying ? JudgeInCopy(type)
-            : isTooLong ? RefuseInOrder("54000", $"SQL may have {limit >> 20} MiB. Use parameters or COPY.")
+            : tooLarge is not null ? RefuseInOrder(LimitCode, tooLarge)
             : Judge(type, input[..head]);
         if (verdict == Verdict.Wait)
         {
@@ -89,12 +97,30 @@ internal sealed partial class SessionMachine
 
         _programRest = new((int)length, verdict == Verdict.Pass);
         ToServer.Write(_programRest.Passes ? input[..MessageBuffer.HeaderBytes] : default);
-        return MessageBuffer.HeaderBytes + _programRest.Take(input[MessageBuffer.HeaderBytes..], ToServer);
+        int taken = MessageBuffer.HeaderBytes + _programRest.Take(input[MessageBuffer.HeaderBytes..], ToServer);
+        if (verdict == Verdict.Pass && type is Frontend.CopyDone && IsInScript && !_isSynced)
+        {
+            ToServer.Add(Frontend.Flush); // the program's Sync waits for the script
+        }
+
+        return taken;
+    }
+
+    /// <summary>Reserves the memory for a message with SQL, or returns why it cannot.</summary>
+    private string? WhyTooLarge(long length)
+    {
+        MemoryBudget.Share memory = _start.Memory;
+        long needed = _statements.Bytes + (length > MessageBuffer.ChunkBytes ? SqlCopies * length : 0);
+        return length > SidecarLimits.SqlBytes
+                ? $"SQL may have {SidecarLimits.SqlBytes >> 20} MiB. Use parameters or COPY."
+            : memory.TryResize(Math.Max(memory.Bytes, needed)) ? null
+            : memory.Budget.WhyRejected(
+                $"SQL of {length} bytes, which counts {SqlCopies} times, and the connection's prepared statements");
     }
 
     private Verdict Terminate()
     {
-        Leave();
+        Leave(unread: default);
         return Verdict.Drop;
     }
 
@@ -108,19 +134,19 @@ internal sealed partial class SessionMachine
 
     private Verdict AnswerDetached(char type)
     {
-        if (type is 'Q' or 'F' or 'P' or 'B' or 'D' or 'E')
+        _skips = type is Frontend.Parse or Frontend.Bind or Frontend.Describe or Frontend.Execute;
+        if (_skips || type is Frontend.Query or Frontend.FunctionCall)
         {
             ToProgram.AddReport("ERROR", _refusal.Code, _refusal.Text);
         }
 
-        _skips = type is 'P' or 'B' or 'D' or 'E';
-        if (type is 'Q' or 'F' or 'S')
+        if (type is Frontend.Query or Frontend.FunctionCall or Frontend.Sync)
         {
-            ToProgram.Add('Z', "I");
+            ToProgram.Add(Backend.ReadyForQuery, [(byte)Backend.Idle]);
         }
-        else if (type == 'C')
+        else if (type == Frontend.Close)
         {
-            ToProgram.Add('3');
+            ToProgram.Add(Backend.CloseComplete);
         }
 
         return Verdict.Drop;
@@ -128,62 +154,62 @@ internal sealed partial class SessionMachine
 
     private Verdict JudgeInCopy(char type)
     {
-        if (type is 'c' or 'f')
+        if (type is Frontend.CopyDone or Frontend.CopyFail)
         {
             _isCopying = false;
             _holds = _requests.Peek().EndsWithReady; // a later statement of that query may be a COPY too
         }
 
         // The server ignores a Sync during a COPY, unless the COPY has already failed. Dropping it leaves no doubt.
-        return type is 'd' or 'c' or 'f' ? Verdict.Pass : type is 'S' or 'H' ? Verdict.Drop : Malformed();
+        return type switch
+        {
+            Frontend.CopyData or Frontend.CopyDone or Frontend.CopyFail => Verdict.Pass,
+            Frontend.Sync or Frontend.Flush => Verdict.Drop,
+            _ => Malformed(),
+        };
     }
 
     private Verdict Judge(char type, ReadOnlySpan<byte> message)
     {
         switch (type)
         {
-            case 'S':
+            case Frontend.Sync:
                 return Sync();
-            case 'H':
+            case Frontend.Flush:
+                _exchange.IsIncomplete = false;
                 return _isSynced ? Verdict.Drop : Verdict.Pass;
-            case 'd' or 'c' or 'f':
+            case Frontend.CopyData or Frontend.CopyDone or Frontend.CopyFail:
                 return Verdict.Drop; // the rest of a COPY that has failed
-            case 'F':
-                return Pass(type);
+            case not Frontend.Close when !HasTurn:
+                return AskForTurn();
+            case Frontend.FunctionCall:
+                (_exchange, _session.HasSnapshot) = (default, true);
+                return Pass(new(type, Sender.Program));
         }
 
-        ReadOnlySpan<byte> body = message[MessageBuffer.HeaderBytes..];
+        ReadOnlySpan<byte> body = message[MessageBuffer.HeaderBytes..], rest = body;
         string second = "";
-        if (!MessageBuffer.TryReadText(ref body, out string first)
-            || (type is 'P' or 'B' && !MessageBuffer.TryReadText(ref body, out second)))
+        if (!MessageBuffer.TryReadText(ref rest, out string first)
+            || (type is Frontend.Parse or Frontend.Bind && !MessageBuffer.TryReadText(ref rest, out second)))
         {
             return Malformed();
         }
 
-        return type switch
+        return (type, first) switch
         {
-            'Q' => body.IsEmpty ? Query(first) : Malformed(),
-            'P' => Define('P', "S" + first, Classify(second)),
-            'B' => Define('B', "P" + first, _special.GetValueOrDefault("S" + second, SqlStatement.Plain)),
-            'E' => Execute(_special.GetValueOrDefault("P" + first, SqlStatement.Plain), message),
-            _ => DescribeOrClose(type, first),
+            (Frontend.Query, _) when rest.IsEmpty => Query(first),
+            (Frontend.Parse, { Length: <= SidecarLimits.ShortMessageBytes }) => Parse(first, second, body),
+            (Frontend.Bind, _) => Bind(first, second, rest),
+            (Frontend.Execute, _) => Execute(first, message),
+            (Frontend.Describe or Frontend.Close, [Frontend.Statement, .. string name]) => OfStatement(type, name),
+            (Frontend.Describe or Frontend.Close, [Frontend.Portal, .. string name]) => OfPortal(type, name),
+            _ => Malformed(),
         };
     }
 
-    private SqlStatement Classify(string sql)
+    private Verdict Pass(Request request)
     {
-        bool isStandard = _start.Parameters.GetValueOrDefault("standard_conforming_strings") != "off";
-        SqlStatement statement = SqlStatement.Of(sql, isStandard, _start.Level);
-
-        // An earlier statement of a pipeline may have changed what a backslash means. The server reports that later.
-        bool isInDoubt = (AwaitsServer || !_isSynced) && sql.Contains('\\', StringComparison.Ordinal);
-        return isInDoubt && statement.IsForServer
-            && SqlStatement.Of(sql, !isStandard, _start.Level) is { IsForServer: false } other ? other : statement;
-    }
-
-    private Verdict Pass(char type, string? name = null)
-    {
-        Expect(new(type, Sender.Program, name));
+        Expect(request);
         return Verdict.Pass;
     }
 
@@ -192,7 +218,7 @@ internal sealed partial class SessionMachine
     {
         if (AwaitsServer && !_isSynced)
         {
-            ToServer.Add('H');
+            ToServer.Add(Frontend.Flush);
         }
 
         return _holds = AwaitsServer;
@@ -211,108 +237,26 @@ internal sealed partial class SessionMachine
 
     private Verdict Sync()
     {
-        _skips = false;
-        if (AwaitsServer || !_isSynced)
-        {
-            return Pass('S');
-        }
-
-        AddReady();
-        return Verdict.Drop;
-    }
-
-    private Verdict Query(string sql)
-    {
-        SqlStatement statement = Classify(sql);
-        Verdict verdict = statement.IsForServer ? Pass('Q') : RunOwn(statement, Sender.OwnQuery);
-        if (verdict != Verdict.Wait)
-        {
-            // A query destroys the unnamed statement and the unnamed portal.
-            _special.Remove("S");
-            _special.Remove("P");
-        }
-
-        return verdict;
-    }
-
-    /// <summary>Handles Parse and Bind.</summary>
-    private Verdict Define(char type, string name, SqlStatement statement)
-    {
-        if (statement.Kind == SqlKind.Rejected)
-        {
-            return RefuseInOrder(RejectedCode, statement.Text);
-        }
-
-        if (name.Length > SidecarLimits.ShortMessageBytes)
-        {
-            return Malformed();
-        }
-
-        if (_special.Count + (_hasClosedLeftovers ? Leftovers.Names.Count : 0) >= SidecarLimits.Names)
-        {
-            return RefuseInOrder(
-                "54000", $"A connection may have {SidecarLimits.Names} prepared statements and portals. Close some.");
-        }
-
-        if (!statement.IsForServer && MustWait())
+        bool endsTransaction = !_skips && MustEndImplicitTransaction;
+        if (endsTransaction && MustWait())
         {
             return Verdict.Wait;
         }
 
-        _special.Remove(name);
-        if (statement.Kind != SqlKind.Plain)
+        (_skips, _exchange) = (false, default);
+        if (endsTransaction)
         {
-            _special[name] = statement;
+            Run(EndImplicitTransaction(), EndWithReady);
+        }
+        else if (AwaitsServer || !_isSynced)
+        {
+            return Pass(new(Frontend.Sync, Sender.Program));
+        }
+        else
+        {
+            AddReady();
         }
 
-        if (!statement.IsForServer)
-        {
-            ToProgram.Add(type == 'P' ? '1' : '2');
-            return Verdict.Drop;
-        }
-
-        return Pass(type, name.Length > 1 ? name : null);
-    }
-
-    private Verdict Execute(SqlStatement statement, ReadOnlySpan<byte> message)
-    {
-        if (!statement.IsForServer)
-        {
-            return RunOwn(statement, Sender.OwnExecute);
-        }
-
-        Pass('E');
-        if (statement.Kind != SqlKind.Copy)
-        {
-            return Verdict.Pass;
-        }
-
-        // The next message waits until the server has shown whether the COPY takes data.
-        ToServer.Write(message);
-        MustWait();
-        return Verdict.Drop;
-    }
-
-    private Verdict DescribeOrClose(char type, string name)
-    {
-        if (_special.GetValueOrDefault(name, SqlStatement.Plain).IsForServer)
-        {
-            _ = type == 'C' && _special.Remove(name);
-            return Pass(type, type == 'C' ? name : null);
-        }
-
-        if (MustWait())
-        {
-            return Verdict.Wait;
-        }
-
-        if (type == 'D' && name[0] == 'S')
-        {
-            ToProgram.Add('t', "\0\0");
-        }
-
-        _ = type == 'C' && _special.Remove(name);
-        ToProgram.Add(type == 'C' ? '3' : 'n');
         return Verdict.Drop;
     }
 }

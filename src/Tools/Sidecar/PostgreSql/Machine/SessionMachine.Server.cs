@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Text;
 
 namespace Ccr.Sidecar;
 
@@ -6,12 +7,10 @@ namespace Ccr.Sidecar;
 internal sealed partial class SessionMachine
 {
     /// <summary>An error's code and message come first. Its details may be as long as a row.</summary>
-    private const int InspectedBytes = 16 << 10;
+    private const int InspectedBytes = 62 << 10;
 
     private const string Unexpected = "The database has sent a message that the sidecar did not expect.";
-
-    /// <summary>True if the oldest request has had an error, and awaits its ReadyForQuery.</summary>
-    private bool _hasRequestFailed;
+    private const char NoRequest = '\0';
 
     /// <summary>Returns the number of bytes that it has taken. The others have to be offered again.</summary>
     public int FromServer(ReadOnlySpan<byte> input)
@@ -49,8 +48,9 @@ internal sealed partial class SessionMachine
             return 0;
         }
 
-        Request request = _requests.TryPeek(out Request oldest) ? oldest : new('\0', Sender.Sidecar);
-        bool isInspected = type is 'E' or 'S' or 'C' or 'Z' || request.Sender == Sender.Startup;
+        Request request = _requests.TryPeek(out Request oldest) ? oldest : new(NoRequest, Sender.Sidecar);
+        bool isInspected = !request.IsOfProgram || type is Backend.ErrorResponse or Backend.ParameterStatus
+            or Backend.CommandComplete or Backend.ReadyForQuery;
         int head = MessageBuffer.HeaderBytes + (isInspected ? (int)Math.Min(length, InspectedBytes) : 0);
         if (input.Length < head)
         {
@@ -69,52 +69,66 @@ internal sealed partial class SessionMachine
     {
         switch (type)
         {
-            case 'N' or 'A':
-                return request.Sender != Sender.Startup;
-            case 'S':
-                return ReceiveParameter(body, request);
-            case 'E':
+            case Backend.NoticeResponse or Backend.NotificationResponse:
+                return request.IsOfProgram;
+            case Backend.ParameterStatus:
+                ReceiveParameter(body, request.Sender);
+                return false;
+            case Backend.ErrorResponse:
                 return ReceiveError(ServerError.Of(body), request);
-            case 'Z':
+            case Backend.ReadyForQuery:
                 ReceiveReady(body, request);
                 return false;
-            case 'C' when body.SequenceEqual("COMMIT\0"u8) || body.SequenceEqual("PREPARE TRANSACTION\0"u8):
+            case Backend.CommandComplete
+                when body.SequenceEqual("COMMIT\0"u8) || body.SequenceEqual("PREPARE TRANSACTION\0"u8):
                 EndBranch();
                 return false;
-            case 'D' when request.Sender == Sender.Startup:
-                ReceiveShown(body);
+            case Backend.DataRow when request is { IsOfProgram: false, Type: Frontend.Execute }:
+                ReceiveRow(body);
                 return false;
-            case 'G' when _requests.Count == 1 && _holds && request.Sender == Sender.Program:
+            case Backend.CopyInResponse when _requests.Count == 1 && _holds && request.IsOfProgram:
                 (_isCopying, _holds) = (true, false);
                 return true;
         }
 
-        if (request.Type == '\0' || type is 'G' or 'W')
+        if (request.Type == NoRequest || type is Backend.CopyInResponse or Backend.CopyBothResponse)
         {
             Break(Unexpected);
             return false;
         }
 
-        if (_hasLeft && type is 'C' or 's' or 'V' && request.Sender is not (Sender.Sidecar or Sender.Startup))
+        HasGoneOn |= type == Backend.CommandComplete && request.IsWork;
+        if ((request.Type, type) is (Frontend.Parse, Backend.ParseComplete) or (Frontend.Bind, Backend.BindComplete)
+            or (Frontend.Close, Backend.CloseComplete) or (Frontend.Describe, Backend.RowDescription or Backend.NoData)
+            or (Frontend.Execute, Backend.CommandComplete or Backend.EmptyQueryResponse or Backend.PortalSuspended))
         {
-            Violation ??= Interrupted;
+            Confirm(request);
+            Dequeue();
         }
 
-        if ((request.Type, type) is ('P', '1') or ('B', '2') or ('C', '3') or ('D', 'T' or 'n')
-            or ('E', 'C' or 'I' or 's'))
-        {
-            _requests.Dequeue();
-            NoteName(request);
-        }
+        return request.IsOfProgram;
+    }
 
-        return request.Sender == Sender.Program;
+    private void ReceiveRow(ReadOnlySpan<byte> row)
+    {
+        const int ValueStart = sizeof(short) + sizeof(int);
+        int length = row.Length < ValueStart ? -1 : BinaryPrimitives.ReadInt32BigEndian(row[sizeof(short)..]);
+        if (length > row.Length - ValueStart)
+        {
+            Reject(LimitCode, "The value of a setting may have 30 KiB, unless it is local.");
+        }
+        else
+        {
+            _rows.Add(length < 0 ? null : Encoding.Latin1.GetString(row.Slice(ValueStart, length)));
+        }
     }
 
     private bool ReceiveError(ServerError error, Request request)
     {
-        Error = error.Code == ServerError.InFailedTransaction ? Error ?? error : error;
-        _isCopying = false;
-        if (error.EndsSession || request.Type == '\0')
+        bool isConsequence = error.Code == ServerError.InFailedTransaction;
+        Error = isConsequence ? Error ?? error : error;
+        (_isCopying, _hasScriptFailed, HasGoneOn, HasFailed) = (false, true, false, true);
+        if (error.EndsSession || request.Type == NoRequest)
         {
             IsFinished = true;
             Break("The database has ended the session.");
@@ -123,60 +137,74 @@ internal sealed partial class SessionMachine
 
         if (request.EndsWithReady)
         {
-            _hasRequestFailed = true;
-            if (request.Sender == Sender.Startup)
-            {
-                Finish(error.Code, $"A startup parameter was not set: {error.Message}");
-            }
+            return request.Sender != Sender.Sidecar;
+        }
 
-            return request.Sender is not (Sender.Sidecar or Sender.Startup);
+        if (request is { Type: Frontend.Parse, Name: "" })
+        {
+            Confirm(request with { Statement = null }); // the server drops the unnamed statement first
         }
 
         // The server drops all messages up to the next Sync.
-        while (_requests.TryPeek(out Request skipped) && skipped.Type != 'S')
+        while (_requests.TryPeek(out Request skipped) && skipped.Type != Frontend.Sync)
         {
-            _requests.Dequeue();
+            Dequeue();
         }
 
-        _skips = _requests.All(static one => one.Sender == Sender.Sidecar);
         _isSynced &= _requests.Count > 0;
-        _hasUnsyncedWork &= !_skips;
-        return true;
+        if (request.Sender != Sender.Sidecar)
+        {
+            _skips = !_requests.Any(static one => one.IsOfProgram);
+            _exchange = _skips ? _exchange with { IsIncomplete = false, HasExecuted = false } : _exchange;
+        }
+        else if (!isConsequence && _isGreeted)
+        {
+            Refuse(error.Code, $"The connection's settings could not be restored: {error.Message}");
+        }
+
+        return request.Sender != Sender.Sidecar;
     }
 
     private void ReceiveReady(ReadOnlySpan<byte> body, Request request)
     {
-        if (body is [(byte)'I'])
+        if (body is [(byte)Backend.Idle])
         {
             EndBranch();
-            return;
         }
-
-        if (!request.EndsWithReady || body is not [(byte)'T' or (byte)'E'])
+        else if (!request.EndsWithReady
+            || body is not [(byte)Backend.InTransaction or (byte)Backend.InFailedTransaction])
         {
             Break(Unexpected);
-            return;
         }
+        else
+        {
+            Confirm(request);
+            Dequeue();
+            (HasFailed, _isCopying) = (body[0] == Backend.InFailedTransaction, false);
+            if (request.Sender == Sender.Program && !IsFinished)
+            {
+                AddReady();
+            }
+        }
+    }
 
+    /// <summary>The server has created or removed a prepared statement.</summary>
+    private void Confirm(Request answered)
+    {
+        if (answered.Name is { } name)
+        {
+            _session.Statements.Set(name, answered.Statement);
+            (answered.IsOfProgram ? _statements : null)?.Set(name, answered.Statement);
+        }
+    }
+
+    private void Dequeue()
+    {
         _requests.Dequeue();
-        (bool hasRequestFailed, _hasRequestFailed) = (_hasRequestFailed, false);
-        (HasFailed, _isCopying) = (body[0] == 'E', false);
-        if (IsFinished)
+        if (_requests.Count == 0)
         {
-            _phase = IsClosed ? _phase : Phase.Closing;
-            IsInOwnTransaction |= request.Own is { Kind: SqlKind.Begin } && !hasRequestFailed;
-        }
-        else if (request.Own is { } own)
-        {
-            CompleteOwn(own, request.Sender, hasRequestFailed);
-        }
-        else if (request.Sender == Sender.Startup)
-        {
-            Greet();
-        }
-        else if (request.Sender == Sender.Program)
-        {
-            AddReady();
+            _statements.Settle();
+            _session.Statements.Settle();
         }
     }
 

@@ -1,188 +1,131 @@
-using System.Globalization;
+using System.Collections.Immutable;
 using System.Text;
 
 namespace Ccr.Sidecar;
 
-/// <content>The startup, the session's parameters, and the leftovers of earlier connections.</content>
+/// <content>
+/// The settings that follow the connection. The SQL shows their names, and the server is asked for their values.
+/// </content>
 internal sealed partial class SessionMachine
 {
-    private const string ApplicationName = "application_name", ClientEncoding = "client_encoding";
+    /// <summary>Stands in <see cref="DriverSettings.Locals"/> for a setting whose name was computed.</summary>
+    private const string AnySetting = "";
 
-    /// <summary>Ccr finds the sessions of a replica by this name, so the program cannot change it.</summary>
-    private readonly string _sessionName;
+    private DriverSettings _startup = new([], []), _settings = new([], []);
 
-    /// <summary>The parameters whose values the startup query returns next.</summary>
-    private readonly Queue<string> _shown = [];
+    /// <summary>A new user of the session also changes its role.</summary>
+    private static string[] WithRole(string name) => name == SettingSql.User ? [name, SettingSql.Role] : [name];
 
-    private bool _hasClosedLeftovers, _hasOtherName;
-
-    /// <summary>Writes bytes as a literal that means the same in every client encoding.</summary>
-    private static string Literal(string bytes)
+    private IEnumerable<string> ApplySettings()
     {
-        StringBuilder literal = new("E'");
-        foreach (char one in bytes)
-        {
-            _ = one is >= ' ' and <= '~' and not ('\'' or '\\')
-                ? literal.Append(one)
-                : literal.Append(CultureInfo.InvariantCulture, $"\\x{(int)one:X2}");
-        }
-
-        return literal.Append('\'').ToString();
+        _session.HasRole |= _settings.HasRole;
+        return Restore(_settings.Values.Keys);
     }
 
-    /// <summary>PostgreSQL ignores case and punctuation in the name of an encoding.</summary>
-    private static string EncodingOf(string name) =>
-        new([.. name.Where(char.IsAsciiLetterOrDigit).Select(char.ToUpperInvariant)]);
+    private IEnumerable<string> Restore(IEnumerable<string> names) => SettingSql.InOrder(names).Select(name =>
+        SettingSql.Set(name, _settings.Values.GetValueOrDefault(name) ?? _session.Defaults.GetValueOrDefault(name)));
 
-    /// <summary>Applies the startup parameters. They end with the branch, so that no later one gets them.</summary>
-    private void Start()
-    {
-        StringBuilder query = new();
-        foreach (string name in Leftovers.Parameters)
-        {
-            _shown.Enqueue(name);
-            query.Append(CultureInfo.InvariantCulture, $"SELECT pg_catalog.current_setting({Literal(name)});");
-        }
+    /// <summary>A local role may lack the right to undo the others.</summary>
+    private IEnumerable<string> UndoLocalSettings() =>
+        _settings.Locals.Contains(AnySetting) ? [.. SettingSql.Reset(_session.Defaults), .. ApplySettings()]
+        : _settings.Locals.Contains(SettingSql.Role)
+            ? [SettingSql.Set(SettingSql.Role, "none"), .. Restore(_settings.Locals)]
+        : Restore(_settings.Locals);
 
-        foreach ((string name, string value) in _start.Settings)
-        {
-            SqlStatement meaning = SqlStatement.OfSetting(name, value, _start.Level);
-            if (meaning.Kind == SqlKind.Rejected)
-            {
-                RefuseStart(meaning.Text);
-                return;
-            }
-
-            if (meaning.IsForServer && !IsInForce(name, value))
-            {
-                query.Append(
-                    CultureInfo.InvariantCulture,
-                    $"SELECT pg_catalog.set_config({Literal(name)}, {Literal(value)}, true);");
-            }
-        }
-
-        if (query.Length == 0)
-        {
-            Greet();
-        }
-        else
-        {
-            Send(new('Q', Sender.Startup), query.Append('\0').ToString());
-        }
-    }
-
-    private bool IsInForce(string name, string value) =>
-        name.Equals(ApplicationName, StringComparison.OrdinalIgnoreCase)
-        || (_shown.Count == 0 && _start.Parameters.TryGetValue(name, out string? now)
-            && now == (name == ClientEncoding ? EncodingOf(value) : value));
-
-    private void RefuseStart(string why)
-    {
-        Refuse("0A000", why);
-        Finish("0A000", why);
-        Advance();
-    }
-
-    private void Greet()
-    {
-        if (EncodingProblem() is { } problem)
-        {
-            RefuseStart(problem);
-            return;
-        }
-
-        ToProgram.Add('R', "\0\0\0\0");
-        foreach ((string name, string value) in _start.Parameters)
-        {
-            string shown = name == ApplicationName ? _start.Settings.GetValueOrDefault(name, "") : value;
-            ToProgram.Add('S', $"{name}\0{shown}\0");
-        }
-
-        ToProgram.AddNumbers('K', (int)(_start.CancelKey >> 32), (int)_start.CancelKey);
-        AddReady();
-        _phase = IsClosed ? _phase : Phase.Open;
-    }
-
-    /// <summary>In these encodings a character can end with the byte of a backslash, which misleads the scan.</summary>
-    private string? EncodingProblem() => _start.Parameters.GetValueOrDefault(ClientEncoding)
-        is "SJIS" or "SHIFT_JIS_2004" or "BIG5" or "GBK" or "UHC" or "GB18030" or "JOHAB"
-        ? $"The sidecar does not support the client encoding {_start.Parameters[ClientEncoding]}. Use UTF8."
+    private SqlStatement? RejectionOf(SqlEffects effects) =>
+        effects.Changes.Any(static one => one.IsLocal is null || one is { IsLocal: false, Name: null })
+            ? SqlStatement.Reject(
+                SqlStatement.NotSupported,
+                "The sidecar cannot follow this set_config. Give its first and its third argument as constants or "
+                + "parameters.")
+        : effects.Locks > 0 && _session.HasPooler
+            ? SqlStatement.Reject(
+                SqlStatement.NotSupported,
+                "An advisory lock of the session does not work behind a pooler. Use pg_advisory_xact_lock.")
         : null;
 
-    private void ReceiveShown(ReadOnlySpan<byte> row)
+    /// <summary>Follows a statement that has succeeded.</summary>
+    private IEnumerable<Step> NoteSettings(SqlStatement statement, SqlEffects effects)
     {
-        const int ValueStart = sizeof(short) + sizeof(int);
-        if (_shown.TryDequeue(out string? name) && row.Length >= ValueStart)
+        if (statement.Kind == SqlKind.ResetAll)
         {
-            string value = Encoding.Latin1.GetString(row[ValueStart..]);
-            if (_start.Parameters.GetValueOrDefault(name) == value)
+            string[] names =
+            [
+                .. _settings.Values.Keys.Union(_settings.Locals).Union(_session.Defaults.Keys)
+                    .Except([SettingSql.Role, SettingSql.User, AnySetting]),
+            ];
+            yield return new(NoteReset(names, isLocal: false));
+        }
+
+        foreach (SettingChange change in effects.Changes.Where(one => one.Name is null || SettingSql.Follows(one.Name)))
+        {
+            string[] names = WithRole(change.Name ?? AnySetting);
+            if (change is { IsReset: true, Name: not null })
             {
-                Leftovers = Leftovers with { Parameters = Leftovers.Parameters.Remove(name) };
+                yield return new(NoteReset(names, change.IsLocal == true));
             }
-
-            _start.Parameters[name] = value;
-            _hasOtherName |= name == ApplicationName && value != _sessionName;
-        }
-    }
-
-    private bool ReceiveParameter(ReadOnlySpan<byte> body, Request request)
-    {
-        if (MessageBuffer.TryReadText(ref body, out string name)
-            && MessageBuffer.TryReadText(ref body, out string value))
-        {
-            _start.Parameters[name] = value;
-            _hasOtherName = name == ApplicationName ? value != _sessionName : _hasOtherName;
-            Leftovers = Leftovers with
+            else if (change.IsLocal == true)
             {
-                Parameters = name == ApplicationName && !_hasOtherName
-                    ? Leftovers.Parameters.Remove(name)
-                    : Leftovers.Parameters.Add(name),
-            };
-        }
-
-        if (request.Sender != Sender.Startup && EncodingProblem() is { } problem)
-        {
-            Refuse("0A000", problem);
-        }
-
-        return request.Sender is not (Sender.Sidecar or Sender.Startup);
-    }
-
-    /// <summary>Returns true if it has sent a query. In a failed transaction the name waits for the rollback.</summary>
-    private bool RestoreName()
-    {
-        if (!_hasOtherName || HasFailed)
-        {
-            return false;
-        }
-
-        _hasOtherName = false;
-        Send(new('Q', Sender.Sidecar), $"SET {ApplicationName} = {Literal(_sessionName)}\0");
-        return true;
-    }
-
-    /// <summary>The Close messages go ahead of the connection's first message, so they cost no round trip.</summary>
-    private void CloseLeftovers()
-    {
-        if (!_hasClosedLeftovers)
-        {
-            _hasClosedLeftovers = true;
-            foreach (string name in _start.Leftovers.Names)
+                _settings = _settings with { Locals = _settings.Locals.Union(names) };
+            }
+            else
             {
-                Send(new('C', Sender.Sidecar, name), name + "\0");
+                foreach (string name in names)
+                {
+                    yield return new(ReadBack(name, exists: statement.Kind == SqlKind.Set));
+                }
             }
         }
     }
 
-    /// <summary>The server has created or closed a statement or a portal.</summary>
-    private void NoteName(Request answered)
+    /// <summary>The server has returned to the sidecar's values, not to the connection's startup values.</summary>
+    private IEnumerable<Step> NoteReset(string[] names, bool isLocal)
     {
-        if (answered.Name is { } name)
+        yield return Ask(SettingSql.InOrder(names).SelectMany(name =>
+            (_startup.Values.GetValueOrDefault(name) ?? _session.Defaults.GetValueOrDefault(name)) is { } value
+                ? [SettingSql.Set(name, value)]
+                : (string[])[]));
+        foreach (string name in names)
         {
-            Leftovers = Leftovers with
-            {
-                Names = answered.Type == 'C' ? Leftovers.Names.Remove(name) : Leftovers.Names.Add(name),
-            };
+            _settings = isLocal
+                ? _settings with { Locals = _settings.Locals.Add(name) }
+                : _settings.With(name, _startup.Values.GetValueOrDefault(name));
         }
+    }
+
+    /// <param name="name">A setting that the statement has changed for the session.</param>
+    /// <param name="exists">False after set_config, which may not have been called, and has taken a snapshot.</param>
+    private IEnumerable<Step> ReadBack(string name, bool exists)
+    {
+        string? value = null;
+        if (exists)
+        {
+            yield return Ask(SettingSql.Show(name));
+            value = _rows.FirstOrDefault();
+        }
+
+        if (value is null || !Ascii.IsValid(value))
+        {
+            yield return Ask(SettingSql.SelectAsHex(name));
+            value = _rows is [{ } hex] ? Encoding.Latin1.GetString(Convert.FromHexString(hex)) : null;
+        }
+
+        if (SettingReader.Judge(name, value, _session.Level) is { Kind: SqlKind.Rejected } rejected)
+        {
+            yield return Reject(rejected.Code, rejected.Text);
+        }
+
+        _settings = _settings.With(name, value);
+        _session.HasRole |= _settings.HasRole;
+    }
+
+    /// <param name="Values">The values that outlast the connection's own transaction, by names in lower case.</param>
+    /// <param name="Locals">The settings that have another value until that transaction ends.</param>
+    private sealed record DriverSettings(ImmutableDictionary<string, string> Values, ImmutableHashSet<string> Locals)
+    {
+        public bool HasRole => Values.ContainsKey(SettingSql.Role) || Values.ContainsKey(SettingSql.User);
+
+        public DriverSettings With(string name, string? value) =>
+            new(value is null ? Values.Remove(name) : Values.SetItem(name, value), Locals.Remove(name));
     }
 }

@@ -1,3 +1,5 @@
+using System.Buffers.Binary;
+
 namespace Ccr.Sidecar;
 
 /// <summary>
@@ -6,23 +8,28 @@ namespace Ccr.Sidecar;
 /// <list type="bullet">
 /// <item>The driver's own transaction is a savepoint, and its BEGIN, COMMIT and ROLLBACK are never sent.</item>
 /// <item>Other SQL that would end the branch is not sent either, and fails the transaction.</item>
+/// <item>Connections share the session in turns. Statements of the sidecar give each one its own state.</item>
 /// <item>After <see cref="Close"/> the session is made idle, and each further statement gets an error.</item>
 /// </list>
 /// The machine answers a message itself only when the server has answered all earlier ones. That keeps the order.
 /// </summary>
 internal sealed partial class SessionMachine
 {
-    private const string EndedCode = "25000", RejectedCode = "2D000", ProtocolCode = "08P01";
+    private const string EndedCode = "25000", ProtocolCode = "08P01", LimitCode = "54000";
 
     private const string Interrupted =
         "A connection was closed during a statement, so the program cannot know the statement's result.";
+
+    private const string NotRun =
+        "The work has ended before a statement was run. Wait for the result of each statement.";
 
     /// <summary>The messages that the server has yet to answer.</summary>
     private readonly Queue<Request> _requests = [];
 
     private readonly SessionStart _start;
+    private readonly SharedSession _session;
     private (string Code, string Text) _refusal = (EndedCode, Attempt.NotOpen);
-    private Phase _phase;
+    private volatile Phase _phase;
     private Rest _programRest, _serverRest;
 
     /// <summary>False while the server waits for a Sync, and holds its responses back.</summary>
@@ -34,12 +41,15 @@ internal sealed partial class SessionMachine
     /// <summary>After an error in the extended protocol, the program's messages are dropped until its Sync.</summary>
     private bool _skips;
 
-    private bool _isCopying, _hasLeft, _hasUnsyncedWork;
+    /// <summary>What the program has sent since its last Sync or Query.</summary>
+    private Exchange _exchange;
+
+    private bool _isCopying;
 
     public SessionMachine(SessionStart start)
     {
-        (_start, Leftovers) = (start, start.Leftovers);
-        _sessionName = start.Parameters.GetValueOrDefault(ApplicationName, "");
+        (_start, _session) = (start, start.Session);
+        _parameters = new(_session.Parameters, StringComparer.OrdinalIgnoreCase);
         Start();
     }
 
@@ -56,33 +66,28 @@ internal sealed partial class SessionMachine
     {
         Program,
 
-        /// <summary>The response is dropped.</summary>
+        /// <summary>A part of the program's Query. The program gets all but ReadyForQuery.</summary>
+        Part,
+
+        /// <summary>A message of the sidecar for the program's statement. The program gets only its error.</summary>
+        Own,
+
+        /// <summary>The program gets nothing of the response.</summary>
         Sidecar,
-
-        /// <summary>The query applies the startup parameters.</summary>
-        Startup,
-
-        /// <summary>The query stands for a Query message with BEGIN, COMMIT or ROLLBACK.</summary>
-        OwnQuery,
-
-        /// <summary>The same for an Execute message.</summary>
-        OwnExecute,
     }
 
     public MessageBuffer ToProgram { get; } = new();
 
     public MessageBuffer ToServer { get; } = new();
 
-    public Leftovers Leftovers { get; private set; }
-
     /// <summary>The server's last error. The caller clears it.</summary>
     public ServerError? Error { get; set; }
 
+    /// <summary>True if some work has succeeded after the last error. The caller clears it.</summary>
+    public bool HasGoneOn { get; set; }
+
     /// <summary>Why the transaction must roll back, or null.</summary>
     public string? Violation { get; private set; }
-
-    /// <summary>True between the driver's own BEGIN and its end.</summary>
-    public bool IsInOwnTransaction { get; private set; }
 
     /// <summary>True after an error that no rollback to a savepoint has undone.</summary>
     public bool HasFailed { get; private set; }
@@ -98,7 +103,7 @@ internal sealed partial class SessionMachine
     /// <summary>True if the program's connection is to be closed after its last bytes.</summary>
     public bool IsFinished { get; private set; }
 
-    /// <summary>True once no further message of the program reaches the server.</summary>
+    /// <summary>True once no further message of the program reaches the server. Other connections read it.</summary>
     public bool IsClosed => _phase >= Phase.Closing;
 
     /// <summary>True once the machine no longer needs the session.</summary>
@@ -109,20 +114,31 @@ internal sealed partial class SessionMachine
     /// <summary>True if another user could send the session its next message.</summary>
     public bool IsIdle => !AwaitsServer && _isSynced && !_programRest.IsPassing && ToServer.Count == 0;
 
-    /// <summary>The work has ended.</summary>
-    public void Close()
+    /// <summary>True while a statement of the program is under way.</summary>
+    public bool IsRunning => (IsInScript && _isGreeted) || _requests.Any(static one =>
+        one is { Sender: Sender.Program, Type: Frontend.Query or Frontend.Execute or Frontend.FunctionCall });
+
+    /// <summary>The work has ended. The transaction fails if the program has sent more than has been run.</summary>
+    /// <param name="unread">All bytes of the program that the machine has not taken.</param>
+    /// <param name="why">The error for later statements.</param>
+    public void Close(ReadOnlySpan<byte> unread, string why)
     {
-        _phase = IsClosed ? _phase : Phase.Closing;
+        Violation ??= !IsClosed && HasUnfinishedWork(unread) ? NotRun : null;
+        Stop(EndedCode, why);
         Advance();
     }
 
     /// <summary>The program has closed its connection.</summary>
-    public void Leave()
+    /// <param name="unread">All bytes of the program that the machine has not taken.</param>
+    public void Leave(ReadOnlySpan<byte> unread)
     {
         // PostgreSQL would undo a statement whose Sync is missing.
-        Violation ??= !IsClosed && _hasUnsyncedWork ? Interrupted : null;
-        _hasLeft = IsFinished = true;
-        Close();
+        Violation ??= IsRunning || (!IsClosed && (_exchange.HasExecuted || HasUnfinishedWork(unread)))
+            ? Interrupted
+            : null;
+        IsFinished = true;
+        Stop(EndedCode, Attempt.NotOpen);
+        Advance();
     }
 
     /// <summary>The session cannot be used any more.</summary>
@@ -130,6 +146,24 @@ internal sealed partial class SessionMachine
     {
         Finish("08006", why);
         (BrokenBecause, _phase) = (BrokenBecause ?? why, Phase.Detached);
+    }
+
+    private bool HasUnfinishedWork(ReadOnlySpan<byte> unread)
+    {
+        for (long at = _programRest.Bytes; at < unread.Length;)
+        {
+            ReadOnlySpan<byte> message = unread[(int)at..];
+            if ((char)message[0] is not (Frontend.Sync or Frontend.Flush or Frontend.Close or Frontend.Terminate))
+            {
+                return true;
+            }
+
+            at += message.Length < MessageBuffer.HeaderBytes
+                ? message.Length
+                : 1L + BinaryPrimitives.ReadUInt32BigEndian(message[1..]);
+        }
+
+        return _exchange.IsIncomplete;
     }
 
     private void Finish(string code, string why)
@@ -146,8 +180,23 @@ internal sealed partial class SessionMachine
     private void Refuse(string code, string why)
     {
         Violation ??= why;
-        _refusal = (code, why);
-        _phase = IsClosed ? _phase : Phase.Closing;
+        Stop(code, why);
+    }
+
+    /// <summary>Passes no further message on.</summary>
+    private void Stop(string code, string why)
+    {
+        if (_phase == Phase.Starting)
+        {
+            Finish(code, why);
+        }
+
+        if (!IsClosed)
+        {
+            (_refusal, _phase) = ((code, why), Phase.Closing);
+        }
+
+        (WantsTurn, BlockedBecause) = (false, null);
     }
 
     /// <summary>Sends what the new state calls for.</summary>
@@ -158,26 +207,33 @@ internal sealed partial class SessionMachine
             return;
         }
 
-        if (_phase == Phase.Closing && _programRest.IsPassing)
+        if (IsClosed && _programRest.IsPassing)
         {
             Violation ??= Interrupted;
             Break(Interrupted); // the server has a part of a message
             return;
         }
 
-        if (_phase == Phase.Closing && _isCopying)
+        if (IsClosed && _isCopying)
         {
             _isCopying = false;
-            ToServer.Add('f', "the transaction's work has ended\0");
+            ToServer.Add(Frontend.CopyFail, "the transaction's work has ended\0");
         }
 
-        // The server would ignore a Sync during a COPY, so that Sync waits for the last response.
-        if (_phase == Phase.Closing && !_isSynced && !(_holds && AwaitsServer))
+        if (_programRest.IsPassing || ContinueScript())
         {
-            Send(new('S', Sender.Sidecar));
+            return;
         }
 
-        if (!AwaitsServer && _isSynced && !_programRest.IsPassing && !RestoreName() && _phase == Phase.Closing)
+        // The server would ignore a Sync during a COPY, so that Sync waits for the last response. A driver may prepare
+        // a statement with only a Flush, and must not keep its turn for that.
+        if (!_isSynced
+            && (IsClosed ? !(_holds && AwaitsServer) : !(AwaitsServer || _holds || _skips || _exchange.HasBound)))
+        {
+            Send(new(Frontend.Sync, Sender.Sidecar));
+        }
+
+        if (!AwaitsServer && _isSynced && !RestoreName() && IsClosed)
         {
             _phase = Phase.Detached;
         }
@@ -193,22 +249,36 @@ internal sealed partial class SessionMachine
     /// <summary>Records a message that is written next.</summary>
     private void Expect(Request request)
     {
-        CloseLeftovers();
         _requests.Enqueue(request);
         _isSynced = request.EndsWithReady;
-        _hasUnsyncedWork = !_isSynced && (_hasUnsyncedWork || request.Type == 'E');
-        _holds |= request.Type == 'Q';
+        _holds |= request.Type == Frontend.Query;
+        if (request.Name is { } name)
+        {
+            _session.Statements.Expect(name, request.Statement);
+            (request.IsOfProgram ? _statements : null)?.Expect(name, request.Statement);
+        }
     }
 
     /// <summary>A message that awaits its response.</summary>
     /// <param name="Type">The message's type.</param>
     /// <param name="Sender">Who gets the response.</param>
-    /// <param name="Name">The entry of <see cref="Leftovers"/> that the message creates or closes.</param>
-    /// <param name="Own">The statement of the driver that a query stands for.</param>
-    private readonly record struct Request(char Type, Sender Sender, string? Name = null, SqlStatement? Own = null)
+    /// <param name="Name">The prepared statement that the message replaces, or null.</param>
+    /// <param name="Statement">What that name stands for afterwards, or null.</param>
+    private readonly record struct Request(
+        char Type, Sender Sender, string? Name = null, PreparedStatement? Statement = null)
     {
-        public bool EndsWithReady => Type is 'Q' or 'S' or 'F';
+        /// <inheritdoc cref="SqlStatement.IsWork"/>
+        public bool IsWork { get; init; }
+
+        public bool IsOfProgram => Sender is Sender.Program or Sender.Part;
+
+        public bool EndsWithReady => Type is Frontend.Query or Frontend.Sync or Frontend.FunctionCall;
     }
+
+    /// <param name="IsIncomplete">A Parse or a Bind still lacks the message that asks for a response.</param>
+    /// <param name="HasBound">There is a portal, so the connection keeps its turn.</param>
+    /// <param name="HasExecuted">A server would commit a statement only at the Sync.</param>
+    private record struct Exchange(bool IsIncomplete, bool HasBound, bool HasExecuted);
 
     /// <summary>The unread end of a message, and whether it goes to the other side.</summary>
     private record struct Rest(int Bytes, bool Passes)

@@ -1,0 +1,57 @@
+using System.Data;
+
+namespace Ccr.Sidecar;
+
+/// <summary>What the connections of a branch know of its session. Only the one whose turn it is changes it.</summary>
+/// <param name="level">The isolation level of the branch.</param>
+/// <param name="parameters">What the server has reported at the session's start.</param>
+/// <param name="hasPooler">A pooler gives the session to others when the transaction ends.</param>
+internal sealed class SharedSession(
+    IsolationLevel level, IReadOnlyDictionary<string, string> parameters, bool hasPooler)
+{
+    private static readonly string[] SetByPooler =
+        [SettingSql.ApplicationName, SettingSql.ClientEncoding, "datestyle", "timezone", "standard_conforming_strings"];
+
+    public IsolationLevel Level => level;
+
+    public IReadOnlyDictionary<string, string> Parameters => parameters;
+
+    public bool HasPooler => hasPooler;
+
+    /// <summary>A pooler applies the sidecar's startup parameters by SET, so RESET would lose these values.</summary>
+    public IReadOnlyDictionary<string, string> Defaults { get; } =
+        SetByPooler.Where(name => hasPooler && parameters.ContainsKey(name)).ToDictionary(x => x, x => parameters[x]);
+
+    /// <summary>The connection whose settings the session has.</summary>
+    public SessionMachine? User { get; set; }
+
+    /// <summary>The connection that has taken advisory locks of the session, and has not released them.</summary>
+    public SessionMachine? LockHolder { get; set; }
+
+    public StatementTable Statements { get; } = new();
+
+    /// <summary>The cursors that outlast their connection's turn.</summary>
+    public Dictionary<string, SessionMachine> HeldCursors { get; } = [];
+
+    /// <summary>Until this is true, no statement of the sidecar may take a snapshot.</summary>
+    public bool HasSnapshot { get; set; }
+
+    /// <summary>True once a statement may have taken an advisory lock of the session.</summary>
+    public bool HasLocks { get; set; }
+
+    /// <summary>True once a connection has had a role, which may lack the rights that the commit needs.</summary>
+    public bool HasRole { get; set; }
+
+    /// <summary>
+    /// Cleans the session before PREPARE, if that cannot wait until the transaction has ended. Deferred triggers run
+    /// first, while they still have the program's settings.
+    /// </summary>
+    public string? BeforeCommit() => hasPooler || HasLocks || HasRole || HeldCursors.Count > 0
+        ? $"SET CONSTRAINTS ALL IMMEDIATE; {string.Join("; ", SettingSql.Reset(Defaults))}; CLOSE ALL; {LockSql.Keep}; "
+            + $"{LockSql.Release}; DEALLOCATE ALL; DISCARD SEQUENCES"
+        : null;
+
+    /// <summary>Cleans a pooler's session of what a rollback leaves. The chain keeps the session for that.</summary>
+    public string? BeforeRollback() =>
+        hasPooler ? $"ROLLBACK AND CHAIN; {LockSql.Release}; DEALLOCATE ALL; DISCARD SEQUENCES" : null;
+}

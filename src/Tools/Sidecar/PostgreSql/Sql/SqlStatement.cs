@@ -1,0 +1,116 @@
+using System.Data;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Sidecar;
+
+/// <summary>What a driver's SQL means to the sidecar. The kinds from Begin on never reach the server.</summary>
+internal enum SqlKind
+{
+    /// <summary>A statement such as SHOW or LOCK, which takes no snapshot, and leaves nothing to follow.</summary>
+    Inert,
+    Plain,
+    Copy,
+
+    /// <summary>Several statements, of which some are not plain.</summary>
+    Several,
+
+    /// <summary>SET or RESET of one setting.</summary>
+    Set,
+    ResetAll,
+    Savepoint,
+    Release,
+    RollbackTo,
+    Prepare,
+    Execute,
+    Deallocate,
+    Declare,
+
+    /// <summary>FETCH or MOVE.</summary>
+    Fetch,
+    CloseCursor,
+    Begin,
+    SetTransaction,
+    Commit,
+    Rollback,
+    DiscardAll,
+    Rejected,
+}
+
+/// <summary>The meaning of one message's SQL for the transaction and the session.</summary>
+/// <param name="Kind">The kind.</param>
+/// <param name="Text">The tag that drivers expect, the reason of a rejection, or the SQL of a PREPARE.</param>
+internal sealed record SqlStatement(SqlKind Kind, string Text = "")
+{
+    public const string NotSupported = "0A000", EndsTransaction = "2D000";
+
+    public static readonly SqlStatement Inert = new(SqlKind.Inert), Plain = new(SqlKind.Plain);
+
+    public static readonly SqlStatement Ending = Reject(
+        EndsTransaction,
+        "This SQL would end the transaction, and was not sent. Send BEGIN, COMMIT and ROLLBACK each alone, without AND "
+        + "CHAIN, and leave PREPARE TRANSACTION to Ccr.");
+
+    /// <summary>The SQLSTATE of a rejection.</summary>
+    public string Code { get; init; } = "";
+
+    /// <summary>The savepoint, the prepared statement or the cursor. Null stands for ALL.</summary>
+    public string? Name { get; init; }
+
+    /// <summary>The statement asks for READ ONLY.</summary>
+    public bool IsReadOnly { get; init; }
+
+    /// <summary>The cursor is declared WITH HOLD.</summary>
+    public bool IsHeld { get; init; }
+
+    /// <summary>What it does to settings and advisory locks. For PREPARE, what each EXECUTE does.</summary>
+    public SqlEffects Effects { get; init; } = SqlEffects.None;
+
+    /// <summary>Of <see cref="SqlKind.Several"/>: where each part begins. Plain neighbours form one part.</summary>
+    public IReadOnlyList<(int Start, SqlStatement Statement)> Parts { get; init; } = [];
+
+    public bool IsForServer => Kind < SqlKind.Begin;
+
+    /// <summary>True if the sidecar has nothing to do but to pass it on.</summary>
+    public bool IsPlain => Kind <= SqlKind.Copy && Effects.IsEmpty;
+
+    /// <summary>True for SQL that a program would not send only to clean up after an error.</summary>
+    public bool IsWork => Kind is SqlKind.Plain or SqlKind.Copy or SqlKind.Execute && Effects.IsEmpty;
+
+    /// <summary>The exceptions are those of PlannedStmtRequiresSnapshot in PostgreSQL.</summary>
+    public bool TakesSnapshot => Kind is not (SqlKind.Inert or (>= SqlKind.Set and <= SqlKind.RollbackTo));
+
+    public static SqlStatement Reject(string code, string why) => new(SqlKind.Rejected, why) { Code = code };
+
+    /// <param name="sql">Any number of statements.</param>
+    /// <param name="hasStandardStrings">The session's standard_conforming_strings.</param>
+    /// <param name="level">The isolation level of the branch.</param>
+    public static SqlStatement Of(string sql, bool hasStandardStrings, IsolationLevel level)
+    {
+        List<(int Start, SqlStatement Statement)> parts = [];
+        (bool mayHaveCalls, int count) = (SqlCalls.MayBeIn(sql), 0);
+        PostgreSqlScanner.Any(sql, hasStandardStrings, words =>
+        {
+            SqlStatement one = SqlReader.Read(words, level, mayHaveCalls);
+            if (one.IsPlain && parts is [.., { Statement.IsPlain: true } last])
+            {
+                parts[^1] = (last.Start, one.Kind > last.Statement.Kind ? one : last.Statement);
+            }
+            else
+            {
+                parts.Add((count == 0 ? 0 : sql.Length - words.Rest.Length, one));
+            }
+
+            count++;
+            return one.Kind == SqlKind.Rejected;
+        });
+        return parts switch
+        {
+            [] => Inert,
+            [var only] => only.Statement,
+            [.., { Statement.Kind: SqlKind.Rejected } last] => last.Statement,
+            _ => parts.TrueForAll(static one => one.Statement.IsForServer)
+                ? new(SqlKind.Several) { Parts = parts }
+                : Ending,
+        };
+    }
+}

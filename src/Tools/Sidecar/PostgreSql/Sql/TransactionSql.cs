@@ -1,0 +1,76 @@
+using System.Data;
+using Ccr.Client;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Sidecar;
+
+/// <summary>Reads the statements that begin, change and end a transaction.</summary>
+internal static class TransactionSql
+{
+    /// <summary>The scanner is after the statement's keywords.</summary>
+    public static SqlStatement ReadBegin(PostgreSqlScanner words, string tag, IsolationLevel level)
+    {
+        _ = words.Take("WORK") || words.Take("TRANSACTION");
+        return ReadModes(words, new(SqlKind.Begin, tag), level);
+    }
+
+    public static SqlStatement ReadEnding(PostgreSqlScanner words)
+    {
+        SqlStatement end = words.Take("COMMIT") || words.Take("END") ? new(SqlKind.Commit, "COMMIT")
+            : words.Take("ROLLBACK") || words.Take("ABORT") ? new(SqlKind.Rollback, "ROLLBACK")
+            : SqlStatement.Ending;
+        _ = words.Take("WORK") || words.Take("TRANSACTION");
+        return (!words.Take("AND") || (words.Take("NO") && words.Take("CHAIN"))) && words.IsAtEnd
+            ? end
+            : SqlStatement.Ending;
+    }
+
+    public static SqlStatement ReadModes(PostgreSqlScanner words, SqlStatement statement, IsolationLevel level)
+    {
+        while (!words.IsAtEnd)
+        {
+            bool isKnown;
+            if (words.Take("ISOLATION"))
+            {
+                IsolationLevel? asked = words.Take("LEVEL") ? ReadLevel(ref words) : null;
+                if (asked is { } known && IfStronger(known, level) is { } rejected)
+                {
+                    return rejected;
+                }
+
+                isKnown = asked is not null;
+            }
+            else if (words.Take("READ"))
+            {
+                statement = statement with { IsReadOnly = words.Take("ONLY") };
+                isKnown = statement.IsReadOnly || words.Take("WRITE");
+            }
+            else
+            {
+                isKnown = words.Take("NOT") ? words.Take("DEFERRABLE") : words.Take("DEFERRABLE") || words.Take(",");
+            }
+
+            if (!isKnown)
+            {
+                return SqlStatement.Reject(
+                    SqlStatement.EndsTransaction,
+                    "A transaction mode in this SQL is not valid, and the SQL was not sent.");
+            }
+        }
+
+        return statement;
+    }
+
+    public static SqlStatement? IfStronger(IsolationLevel asked, IsolationLevel level) => level.Satisfies(asked)
+        ? null
+        : SqlStatement.Reject(
+            SqlStatement.EndsTransaction,
+            $"The transaction has begun with the isolation level {level}, and cannot change to {asked}. A caller "
+            + "sets the level when it opens the transaction. A service gets the default of its database.");
+
+    private static IsolationLevel? ReadLevel(ref PostgreSqlScanner words) =>
+        words.Take("SERIALIZABLE") ? IsolationLevel.Serializable
+        : words.Take("REPEATABLE") ? (words.Take("READ") ? IsolationLevel.RepeatableRead : null)
+        : words.Take("READ") && (words.Take("COMMITTED") || words.Take("UNCOMMITTED")) ? IsolationLevel.ReadCommitted
+        : null;
+}
