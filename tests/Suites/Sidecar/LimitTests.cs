@@ -47,15 +47,27 @@ public sealed class LimitTests(Servers servers) : SidecarTest(servers)
     }
 
     [Fact]
-    public async Task A_second_connection_to_a_database_waits_and_then_fails_the_transaction()
+    public async Task A_connection_that_waits_for_an_idle_BEGIN_fails_the_transaction()
     {
         using ProgramTransaction transaction = await ProgramTransaction.BeginAsync(Shop);
         using RawDriver first = await RawDriver.OpenAsync(transaction, "orders");
+        await first.QueryAsync("BEGIN");
 
-        PostgresException error = await Assert.ThrowsAsync<PostgresException>(() => transaction.OpenAsync("orders"));
+        PostgresException error =
+            await Assert.ThrowsAsync<PostgresException>(() => transaction.ExecuteAsync("orders", "SELECT 1"));
 
-        Assert.Contains("one at a time", error.Message, StringComparison.Ordinal);
+        Assert.Contains("idle after its BEGIN", error.Message, StringComparison.Ordinal);
         Assert.Equal("failed", (await transaction.SendAsync("commit")).State);
+    }
+
+    [Fact]
+    public async Task A_connection_waits_for_a_long_statement_of_another()
+    {
+        using ProgramTransaction transaction = await ProgramTransaction.BeginAsync(Shop);
+        using RawDriver first = await RawDriver.OpenAsync(transaction, "orders");
+        await first.SendAsync([.. Frontend.Query("DO $$BEGIN RAISE NOTICE 'a'; PERFORM pg_sleep(6); END$$")], 'N');
+
+        Assert.Equal(1, await transaction.ExecuteAsync("orders", "SELECT 1"));
     }
 
     [Fact]

@@ -144,15 +144,16 @@ public sealed class SessionTests(Servers servers) : SidecarTest(servers)
         {
             Assert.Contains(('S', "TimeZone\0Asia/Tokyo\0"), first.Greeting);
             Assert.Contains(('S', "application_name\0mine\0"), first.Greeting);
+            Assert.Equal("it's on", await first.ValueAsync("SHOW my.text"));
             await first.QueryAsync("SET application_name = 'other'");
         }
 
         using (RawDriver second = await RawDriver.OpenAsync(_transaction, "orders"))
         {
-            Assert.Contains(('S', "TimeZone\0Asia/Tokyo\0"), second.Greeting);
+            Assert.DoesNotContain(('S', "TimeZone\0Asia/Tokyo\0"), second.Greeting);
         }
 
-        Assert.Equal("it's on", await _transaction.ExecuteAsync("orders", "SHOW my.text"));
+        Assert.Equal("", await _transaction.ExecuteAsync("orders", "SHOW my.text"));
         Assert.Equal(name, await _transaction.ExecuteAsync("orders", Name));
     }
 
