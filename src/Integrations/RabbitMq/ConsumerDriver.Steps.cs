@@ -7,6 +7,9 @@ namespace Ccr.Messaging;
 /// <content>The I/O of each step. A step reports its own failure as an event, and returns the next step.</content>
 internal sealed partial class ConsumerDriver
 {
+    private const string WhySpare = "The queue was too full for a copy of this returned message. Requeue it: the inbox "
+        + "drops it if the original was handled.";
+
     private static readonly TimeSpan BrokerTimeout = TimeSpan.FromSeconds(10);
 
     private static string WhyParked(QueueDelivery delivery, Exception? error) => delivery.Tally.Verdict switch
@@ -239,6 +242,13 @@ internal sealed partial class ConsumerDriver
         if (copy.IsCompletedSuccessfully && delivery.Copies.Returns > 1) // each crash or outage causes one return
         {
             ConsumerLog.MessageCopied(Logger, Printable.Of(delivery.Id), _options.Queue, delivery.Copies.Returns);
+        }
+
+        if (copy.IsFaulted && delivery.Tally.Verdict is null)
+        {
+            // The queue is full, and the broker may drop the original at its next return.
+            await _errors.ParkAsync(delivery, WhySpare, timeout.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         return Report(machine => machine.Copied(delivery, copy.IsCompletedSuccessfully), null);

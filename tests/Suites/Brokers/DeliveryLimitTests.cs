@@ -111,6 +111,32 @@ public sealed class DeliveryLimitTests(SharedBroker shared) : ConsumerShop(share
     }
 
     [Fact]
+    public async Task A_full_queue_loses_no_message()
+    {
+        await ReplaceQueueAsync(Queue, new()
+        {
+            ["x-queue-type"] = "quorum", ["x-delivery-limit"] = 1, ["x-max-length"] = 2,
+            ["x-overflow"] = "reject-publish",
+        });
+        await PublishAsync("1");
+        int count = 1;
+        await ReturnAsync(async () =>
+        {
+            while (await Record.ExceptionAsync(() => PublishAsync($"{count + 1}")) is null)
+            {
+                count++;
+            }
+        });
+        await ReturnAsync();
+
+        await ConsumeAsync();
+        await UntilAsync(async () => (await SoldAsync()).Split(' ').Contains($"{count}"));
+        await RabbitMqConsumer.RequeueParkedAsync(new(Broker.Address, Queue));
+        await UntilSoldAsync(count);
+        Assert.Equal(Ids(count), (await SoldAsync()).Split(' ').OrderBy(int.Parse));
+    }
+
+    [Fact]
     public async Task A_stream_is_refused_before_its_first_message()
     {
         await ReplaceQueueAsync(Queue, new() { ["x-queue-type"] = "stream" });
@@ -125,7 +151,7 @@ public sealed class DeliveryLimitTests(SharedBroker shared) : ConsumerShop(share
     }
 
     /// <summary>Takes the first message, and lets it go back to the queue.</summary>
-    private async Task ReturnAsync()
+    private async Task ReturnAsync(Func<Task>? meanwhile = null)
     {
         TaskCompletionSource entered = new(TaskCreationOptions.RunContinuationsAsynchronously);
         RabbitMqConsumer consumer = await ConsumeAsync(handle: (_, cancel) =>
@@ -134,6 +160,7 @@ public sealed class DeliveryLimitTests(SharedBroker shared) : ConsumerShop(share
             return new TaskCompletionSource().Task.WaitAsync(cancel);
         });
         await entered.Task;
+        await (meanwhile?.Invoke() ?? Task.CompletedTask);
         await consumer.StopAsync(new CancellationToken(canceled: true));
     }
 
