@@ -66,7 +66,10 @@ internal sealed class ManagerChoice : IAsyncDisposable
         Slots = all.FindAll(slot => slot.Unfinished.Any(one => one.Action.Equals(action)));
         return Slots.Count > 0 ? action : throw new CommandFailedException(
             Math.Max(ExitCodes.Refused, StoredSlot.ExitCodeOf(all)),
-            string.Join(' ', [$"No log in the store has a record of {action}.", .. StoredSlot.NotesOf(all)]));
+            string.Join(' ', [
+                $"No log in the store has a record of {action}. For a transaction of a node, pass --data DIR.",
+                .. StoredSlot.NotesOf(all),
+            ]));
     }
 
     /// <summary>Keeps the slot whose log has named a branch, or else a taken one that has its database.</summary>

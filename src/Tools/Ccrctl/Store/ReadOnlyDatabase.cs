@@ -13,6 +13,9 @@ namespace Ccr.Ccrctl.Store;
 /// <summary>A connection that only <see cref="WriteAsync"/> can write with. Each failure ends the command.</summary>
 internal sealed class ReadOnlyDatabase : IAsyncDisposable
 {
+    /// <summary>The subject of the messages about a log store.</summary>
+    public const string Store = "The store";
+
     private readonly string _subject;
     private readonly DbDataSource _source;
     private readonly DbConnection _connection;
@@ -117,6 +120,9 @@ internal sealed class ReadOnlyDatabase : IAsyncDisposable
 
     private static DbDataSource SourceOf(string subject, string text, DatabaseKind kind, DbProviderFactory driver)
     {
+        // The option names only the store's kind.
+        string otherKind = " MariaDB and MySQL need a URL such as mariadb://USER:PASSWORD@HOST/DATABASE"
+            + (subject == Store ? ", or --kind." : ".");
         try
         {
             text = DriverKeywords.Assign(driver.CreateConnectionStringBuilder()!, text, kind.Name);
@@ -126,9 +132,7 @@ internal sealed class ReadOnlyDatabase : IAsyncDisposable
             throw new CommandFailedException(
                 ExitCodes.Usage,
                 $"{subject} has a wrong connection string. {e.Message}"
-                + (driver is NpgsqlFactory && ConnectionUrl.KindOf(text) is null
-                    ? " MariaDB and MySQL need --kind."
-                    : ""));
+                + (driver is NpgsqlFactory && ConnectionUrl.KindOf(text) is null ? otherKind : ""));
         }
 
         try
@@ -141,7 +145,7 @@ internal sealed class ReadOnlyDatabase : IAsyncDisposable
             throw new CommandFailedException(
                 ExitCodes.Usage,
                 $"{subject} has a connection string that is not valid for {kind.Dialect.Product}. Write Host=...;"
-                + "Database=...;Username=...;Password=..., with --kind for MariaDB and MySQL, or a URL.");
+                + $"Database=...;Username=...;Password=..., or a URL.{otherKind}");
         }
     }
 

@@ -193,7 +193,7 @@ internal sealed class StoreRequest(Terminal terminal, string connection, string?
         + (Kind is null ? "" : $" --kind {ShellWord.Quoted(Kind)}");
 
     public Task<ReadOnlyDatabase> ConnectAsync(CancellationToken cancel) => Cluster is null
-        ? ReadOnlyDatabase.ConnectAsync("The store", connection, Kind, cancel)
+        ? ReadOnlyDatabase.ConnectAsync(ReadOnlyDatabase.Store, connection, Kind, cancel)
         : throw new CommandFailedException(
             ExitCodes.Usage,
             "This command reads only a store in a database. For etcd, see 'ccrctl cluster --cluster ETCD-URL'.");

@@ -140,7 +140,9 @@ internal sealed class StoreRecovery(StoreRequest request, bool discards)
 
         request.Terminal.Table(
             PlannedAction.Columns, plan.Select(one => one.Cells),
-            slots.Length > 0 ? "No unfinished transaction was found." : "No slot can be recovered by this command.");
+            slots.Length > 0 ? "No unfinished transaction was found."
+            : notes.Length > 0 ? "No slot can be recovered by this command."
+            : "Nothing needs to be recovered.");
         Array.ForEach(notes, request.Terminal.Remark);
     }
 
