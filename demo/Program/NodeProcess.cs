@@ -145,7 +145,7 @@ internal sealed class NodeProcess : IDisposable
 
     private ServiceProcess StartManager(string? failpoint)
     {
-        List<string> arguments = ["--listen", Address];
+        List<string> arguments = ["--listen", Address, "--allowvolatiledirectory", "true"]; // a scratch folder
         arguments.AddRange(Http is null ? [] : ["--http", Http]);
         foreach ((string peer, string address) in _peers)
         {

@@ -27,6 +27,12 @@ internal sealed class Registrar(DatabaseSet databases, WorkerParts parts)
         }
 
         IDatabase database = OpenOrRefuse(asked);
+        if (parts.Options.WhyOnlyLocal is { } why && database is SqlDatabase sql
+            && sql.Address.Split('/') is [string host, _, ..] && !ProgramDatabases.IsLocal(host))
+        {
+            throw Refused(RefusalCode.Resource, $"{asked.Name} is outside this node's container. {why}");
+        }
+
         Check check = await CheckAsync(asked, database, cancel).ConfigureAwait(false);
         await _one.WaitAsync(cancel).ConfigureAwait(false);
         try

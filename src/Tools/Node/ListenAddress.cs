@@ -66,6 +66,11 @@ internal static class ListenAddress
         }
     }
 
+    /// <summary>True for "HOST:PORT" or "osi:HOST:PORT" on the loopback interface.</summary>
+    public static bool IsLoopback(string address) => Uri.TryCreate(
+        $"tcp://{address.Trim().Replace("osi:", "", StringComparison.Ordinal)}", UriKind.Absolute, out Uri? uri)
+        && uri.IsLoopback;
+
     private static IPEndPoint? FixedPortOf(string listen) =>
         IPEndPoint.TryParse(ListenAddresses.Parse(listen).Primary, out IPEndPoint? at) && at.Port > 0 ? at : null;
 

@@ -1,9 +1,11 @@
+using Ccr.CcrManager;
 using Ccr.Client;
 using Ccr.Client.Settings;
 using Ccr.Clustering;
 using Ccr.LocationServer;
 using Ccr.Protocol;
 using Ccr.Protocol.Names;
+using Ccr.Resources.Databases;
 using Ccr.Resources.Files;
 using Ccr.Services.Files;
 using Ccr.Services.Hosting;
@@ -93,8 +95,17 @@ internal static class NodeRun
             files.Host = options.Host;
             (files.Listen, files.AnnouncedPort) = ListenAddress.Beside(listen, options.AnnouncedPort, above: 2);
         });
+
+        // A first trial in a container needs no volume, as long as nothing outside that container takes part.
+        bool isContained = cluster is null
+            && ContainerStorage.WhereVanishing(layout.LogDirectory) == ContainerStorage.OwnLayer
+            && listen.Split(',').Concat(options.Peers.Select(peer => PeerArgument.Parse(peer).Item2))
+                .All(ListenAddress.IsLoopback);
+        builder.Services.Configure<DatabasesOptions>(databases => databases.WhyOnlyLocal =
+            isContained ? VanishingLog.TextOfNode(layout.LogDirectory, ContainerStorage.OwnLayer) : null);
         ManagerPart.Add(builder.Services, options.Http, manager =>
         {
+            manager.IsContained = isContained;
             manager.Node = options.Node;
             manager.Data = layout.Root;
             manager.Access = options.Access;

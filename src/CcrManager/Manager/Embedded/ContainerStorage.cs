@@ -3,7 +3,8 @@ namespace Ccr.CcrManager;
 /// <summary>Finds out whether a folder goes away together with the container that this process runs in.</summary>
 internal static class ContainerStorage
 {
-    private const string OwnLayer = "in the container's own file system, which is deleted with the container";
+    public const string OwnLayer = "in the container's own file system, which is deleted with the container";
+
     private const string InContainer = "DOTNET_RUNNING_IN_CONTAINER";
     private const int LinksMax = 40;
 

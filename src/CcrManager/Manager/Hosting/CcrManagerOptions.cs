@@ -138,6 +138,9 @@ public sealed class CcrManagerOptions
     /// <summary>The manager runs a slot of an application.</summary>
     internal bool IsEmbedded;
 
+    /// <summary>Everything that takes part is in the container of the log, so no transaction outlives it.</summary>
+    internal bool IsContained;
+
     /// <summary>For a node in a cluster.</summary>
     internal Func<IManagerRunner>? Runner;
 

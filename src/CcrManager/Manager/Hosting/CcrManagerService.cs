@@ -55,6 +55,7 @@ internal sealed class CcrManagerService : IHostedService, IAsyncDisposable
             return;
         }
 
+        await VanishingLog.RefuseAsync(start, cancellationToken).ConfigureAwait(false);
         _manager = await HostedManager.StartAsync(start, cancellationToken).ConfigureAwait(false);
     }
 

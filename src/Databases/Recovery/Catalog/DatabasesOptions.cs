@@ -42,6 +42,9 @@ public sealed class DatabasesOptions
     /// <summary>Ends the names of this process's sessions, where its log is in a database (ADR 0021).</summary>
     internal string? SessionTag { get; set; }
 
+    /// <summary>Why only databases of this machine may be registered, or null.</summary>
+    internal string? WhyOnlyLocal { get; set; }
+
     /// <summary>What the program registers later, where its log is in a database.</summary>
     internal AddedDatabases Added { get; set; } = new(null);
 

@@ -8,6 +8,9 @@ namespace Ccr.Packages;
 /// </summary>
 internal sealed class Newcomer : IDisposable
 {
+    /// <summary>A variable for the first steps, which have to work in a container without a volume.</summary>
+    public const string InContainer = "DOTNET_RUNNING_IN_CONTAINER=true";
+
     private readonly DirectoryInfo _home = TestFolder.Create();
 
     public string Home => _home.FullName;

@@ -38,7 +38,11 @@ internal sealed partial class PageSession : IDisposable
         {
             Directory = folder.FullName,
             Pipes = Pipes.Input | Pipes.Output,
-            Environment = { ["PATH"] = $"{programs}:{Environment.GetEnvironmentVariable("PATH")}" },
+            Environment =
+            {
+                ["PATH"] = $"{programs}:{Environment.GetEnvironmentVariable("PATH")}",
+                [Programs.InContainer] = "true",
+            },
             OnOutput = Take,
         }.Start();
         _bash.Input.WriteLine("chmod +x ccr bin/scp; set -m; exec 2>&1");

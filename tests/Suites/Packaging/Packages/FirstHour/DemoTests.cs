@@ -12,7 +12,7 @@ public sealed class DemoTests
         Assert.Equal(Manual.Fences(Manual.Readme, "csharp")[0], ManualPage.Read("samples/Sales/Program.cs").TrimEnd());
 
         string printed = await Checkout.Shell.RunAsync(
-            $"dotnet '{ThisBuild.OutputOf("Ccr.Demo.Databases", "ccr-demo-databases.dll")}'");
+            $"{Newcomer.InContainer} dotnet '{ThisBuild.OutputOf("Ccr.Demo.Databases", "ccr-demo-databases.dll")}'");
 
         static string WithoutCounts(string text) => Regex.Replace(text, @"\d+ sales", "sales");
         Assert.All(

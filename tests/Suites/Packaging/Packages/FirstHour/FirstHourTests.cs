@@ -27,7 +27,7 @@ public sealed class FirstHourTests(ReadmeShop shop) : IClassFixture<ReadmeShop>
         Assert.InRange(shop.Took + Stopwatch.GetElapsedTime(began), TimeSpan.Zero, TimeSpan.FromMinutes(3));
 
         // And the README's own kill, wherever it hits.
-        await shop.User.In("shop").RunAsync(shop.Runs);
+        await shop.User.In("shop", Newcomer.InContainer).RunAsync(shop.Runs);
         Assert.NotEmpty(Assert.Single((await run.AskBothAsync(Sales)).Distinct()));
         Assert.All(
             await run.AskBothAsync(ShopRun.State), state => Assert.EndsWith(", 0", state, StringComparison.Ordinal));

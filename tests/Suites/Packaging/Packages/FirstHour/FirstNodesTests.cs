@@ -24,7 +24,7 @@ public sealed class FirstNodesTests : IDisposable
             ":74[01]0",
             port => $":{(port.Value == ":7400" ? tokyo : osaka)}");
 
-        string printed = await _user.In().RunAsync(
+        string printed = await _user.In("", Newcomer.InContainer).RunAsync(
             $"dotnet nuget add source '{await Checkout.PackAsync("nuget")}' --name ccr\n{commands}");
 
         Assert.Contains(Manual.Fences(Page, "text").Single(), printed, StringComparison.Ordinal);

@@ -27,7 +27,7 @@ internal sealed class ShopRun(ReadmeShop shop, PostgreSqlCluster orders, Postgre
     /// <summary>Kills the program with a branch in doubt. Its next start must leave both rows or none.</summary>
     public async Task KillAndRecoverAsync(string program)
     {
-        Shell terminal = shop.User.In("shop");
+        Shell terminal = shop.User.In("shop", Newcomer.InContainer);
         await _trap.KillAsync(terminal, $"{shop.Exports}\nexec {program}");
         string[] halfDone = [.. new[] { $"{commits} sold, 0", "0 sold, 1" }.Order(StringComparer.Ordinal)];
         string[] seen = [];
