@@ -50,4 +50,7 @@ internal enum Detector
 
     /// <summary>The tests in Storage/Files.</summary>
     Files,
+
+    /// <summary>The tests of Runtime/Standbys for the waits that few seeds need, with a real server.</summary>
+    Standbys,
 }

@@ -16,9 +16,9 @@ internal sealed class SeededTree(string repository, string root)
 
     private static readonly string[] Folders =
     [
-        "tests/Suites/Artemis", "tests/Programs/HostingWorker", "tests/Programs/Ledgers", "demo/Program", "deploy",
+        "tests/Suites/Artemis", "tests/Suites/Runtime", "tests/Programs", "samples", "demo/Program", "deploy",
         "src", "asn1", "eng", "demo/Processes", "tests/Libraries", "tests/Suites/Core", "tests/Suites/Storage",
-        "tests/Programs/FuzzTargets", "tests/Tools/Simulation", "tests/Tools/ApplicationSimulation",
+        "tests/Tools/Simulation", "tests/Tools/ApplicationSimulation",
     ];
 
     private static readonly string[] Files =
@@ -112,6 +112,7 @@ internal sealed class SeededTree(string repository, string root)
             Detector.Application or Detector.Services =>
                 "tests/Tools/ApplicationSimulation/Ccr.ApplicationSimulation.csproj",
             Detector.Artemis => "tests/Suites/Artemis/Ccr.Artemis.Tests.csproj",
+            Detector.Standbys => "tests/Suites/Runtime/Ccr.Runtime.Tests.csproj",
             Detector.Core => "tests/Suites/Core/Ccr.Core.Tests.csproj",
             _ => "tests/Suites/Storage/Ccr.Storage.Tests.csproj",
         });

@@ -32,6 +32,13 @@ public abstract class StandbyTest(Servers servers, ITestOutputHelper output)
         await Primary.DisposeAsync();
     }
 
+    /// <summary>SQL that leaves a message for a sweep, as a process that has ended does.</summary>
+    protected static string WaitingMessage(string body, string retryAt) => $"""
+        INSERT INTO ccr.outbox (application, id, destination, headers, body, action, origin, created_at, retry_at)
+        SELECT application, '{body}', 'shipping', json_build_object(), '{body}', '', origin, '2020-01-01', {retryAt}
+        FROM ccr.outbox_servers WHERE origin <> ''
+        """;
+
     /// <summary>Returns when the standby has reported its position.</summary>
     protected async Task FollowAsync(string? slot = null)
     {
