@@ -18,7 +18,7 @@ internal sealed class FailoverCheck(SlotTable table, StoreSql sql, StoreReports 
     private volatile LosslessFailover? _lossless;
     private PrimaryHistory _history = PrimaryHistory.Empty;
     private long _timeline;
-    private bool _wasInterrupted;
+    private bool _wasInterrupted, _hadStandby;
 
     /// <summary>The operator has declared that a promoted server has all confirmed writes.</summary>
     public bool LosesNothing { get; set; }
@@ -60,9 +60,11 @@ internal sealed class FailoverCheck(SlotTable table, StoreSql sql, StoreReports 
         if (_last is { } last && !Fingerprint.AreSame(last.Origin, origin))
         {
             long timeline = own.Length == 0 ? 0 : sql.TimelineOf(query => QueryText(query, cancel));
-            if (last.Own.Any(old => own.Any(now => HasLastBeat(old, now))))
+            bool hasLastBeat = last.Own.Any(old => own.Any(now => HasLastBeat(old, now)));
+            if (hasLastBeat || (_hadStandby && last.Own.Any(old => own.Any(now => now.Mark == old.Mark))))
             {
-                string? proof = ProofOf(last, origin, timeline, wasInterrupted, cancel);
+                // An asynchronous standby may lack the last heartbeats (see RecentBeats). It then proves nothing.
+                string? proof = hasLastBeat ? ProofOf(last, origin, timeline, wasInterrupted, cancel) : null;
                 bool isNew = proof is not null && Timeline > 0 && timeline > Timeline;
                 _lossless = isNew ? new LosslessFailover(Timeline, timeline) : _lossless;
                 foreach (SlotRow row in rows.Where(row => proof is not null && IsOf(row, last.Origin)))
@@ -88,6 +90,7 @@ internal sealed class FailoverCheck(SlotTable table, StoreSql sql, StoreReports 
 
         ServerState server = table.Server;
         _last = new Reading(origin, own);
+        _hadStandby |= server is { IsSynchronous: false, StandbyNames: [_, ..] };
         _history = _history.With(
             new PrimaryReading(Timeline, server.IsSynchronous, server.StandbyNames) { Reserved = _oids.Of(server) });
         if (_oids.IsDue(server with { IsSynchronous = _history.WaitsForEveryStandby }, Timeline))

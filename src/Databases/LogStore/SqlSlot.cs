@@ -20,11 +20,12 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
     private readonly SocketDirectory _directory;
     private readonly ConcurrentDictionary<string, string> _state;
     private readonly BatchReservation _reservation;
+    private readonly RecentBeats _beats;
     private readonly Deadline _closing;
     private volatile string _resources = "";
     private volatile string? _otherOwner;
     private volatile IReadOnlyList<DatabaseDefinition>? _listed;
-    private long _position, _stored, _numbered, _beat, _checked;
+    private long _position, _stored, _numbered, _checked;
     private int _isClosing;
 
     /// <exception cref="InvalidDataException">The log is damaged.</exception>
@@ -32,7 +33,8 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
         : base(store, taken.Identity, batches)
     {
         (_store, _taken, _directory) = (store, taken, store.DirectoryOf(isOwn));
-        (_position, _stored, _numbered, _beat) = (taken.Position, taken.Position, taken.Position, taken.Beat);
+        (_position, _stored, _numbered) = (taken.Position, taken.Position, taken.Position);
+        _beats = new RecentBeats(taken.Beat, taken.Origin);
         _reservation = new BatchReservation(store.Table, store.Databases.StoreSql);
         _closing = new Deadline(Timeout.InfiniteTimeSpan, store.Databases.Time);
         _state = new ConcurrentDictionary<string, string>(taken.State, StringComparer.Ordinal);
@@ -100,7 +102,8 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
         }
 
         // Each batch is checked only once. A store that loses the batch later also loses this heartbeat.
-        bool hasLostWrites = row.Beat < _beat || row.Position < position
+        bool hasStandby = _store.Table.Server is { IsSynchronous: false, StandbyNames: [_, ..] };
+        bool hasLostWrites = !_beats.TryAdd(row.Beat, _store.Table.Origin, hasStandby) || row.Position < position
             || (filled > _checked && _store.Table.IsEmpty(Node, filled, cancel));
         _checked = filled;
         if (hasLostWrites)
@@ -108,7 +111,6 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
             _store.Heartbeat.SawOldCopy($"it has lost confirmed writes of {Node}");
         }
 
-        _beat = row.Beat + 1;
         if (hasLostWrites || !Fingerprint.AreSame(row.Origin, _store.Table.Origin)
             || _resources != Resources
             || (Found is null && _state.GetValueOrDefault(DirectDatabases.StateName) != _store.Databases.Direct))

@@ -27,7 +27,9 @@ internal sealed class OutboxOrigin(MessageDatabase database, OutboxTable table, 
     private volatile string? _current;
     private volatile string _last = "";
     private volatile DeletedKeys _deleted = new(0);
-    private (string Origin, long Time)? _beat;
+
+    /// <summary>The last heartbeat, and the one that a successor must have.</summary>
+    private (string Origin, long Time, long Kept)? _beat;
     private long _readAt, _beatAt;
     private int _opened;
 
@@ -67,10 +69,11 @@ internal sealed class OutboxOrigin(MessageDatabase database, OutboxTable table, 
     {
         using SemaphoreLease turn = await _oneAtATime.EnterAsync(cancel).ConfigureAwait(false);
         _beatAt = database.Time.GetTimestamp();
-        if (_beat is (string origin, long last) && Math.Max(nowMs, last + 1) is var next
-            && await _servers.TryBeatAsync(connection, origin, last, next, cancel).ConfigureAwait(false))
+        if (_beat is (string origin, long last, long kept) && Math.Max(nowMs, last + 1) is var next
+            && await _servers.TryBeatAsync(connection, origin, kept, next, cancel).ConfigureAwait(false))
         {
-            _beat = (origin, next);
+            // A heartbeat waits for no asynchronous standby, so a failover may lose the last one (ADR 0046).
+            _beat = (origin, next, database.Application.Standbys is { IsAsynchronous: true } ? last : next);
         }
         else
         {
@@ -141,9 +144,9 @@ internal sealed class OutboxOrigin(MessageDatabase database, OutboxTable table, 
 
     private async Task MoveAsync(DbConnection connection, string origin, CancellationToken cancel)
     {
-        if (_beat is (string old, long last)
+        if (_beat is (string old, _, long kept)
             && await _servers.ListAsync(connection, cancel).ConfigureAwait(false) is var servers
-            && servers.Exists(one => one.Origin == old && one.Beat >= last))
+            && servers.Exists(one => one.Origin == old && one.Beat >= kept))
         {
             foreach (OutboxServer server in servers.Where(one => !OutboxServer.IsHeld(one.Origin, old, servers)))
             {
@@ -160,6 +163,9 @@ internal sealed class OutboxOrigin(MessageDatabase database, OutboxTable table, 
         await _servers.AddAsync(connection, origin, cancel).ConfigureAwait(false);
         long nowMs = (await table.PollAsync(connection, cancel).ConfigureAwait(false)).NowMs;
         await _servers.TryBeatAsync(connection, origin, 0, nowMs, cancel).ConfigureAwait(false);
-        (_beat, _beatAt) = ((origin, nowMs), database.Time.GetTimestamp());
+        (_beat, _beatAt) = ((origin, nowMs, nowMs), database.Time.GetTimestamp());
+
+        // No earlier heartbeat can stand in for the first one.
+        await database.Application.Standbys.AwaitIfAnyAsync(connection, cancel).ConfigureAwait(false);
     }
 }
