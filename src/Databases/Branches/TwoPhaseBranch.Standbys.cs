@@ -16,7 +16,17 @@ internal sealed partial class TwoPhaseBranch
     /// <summary>True if something outside the database follows the commit. The outbox uses a callback too.</summary>
     public bool HasConsequences => HasReceived || Branch.Action?.Callbacks is not null;
 
+    /// <summary>Null unless the commit has consequences, and its server cannot be made to flush it.</summary>
+    private Refusal? WhyNotAlone =>
+        HasConsequences && !Branch.IsReadOnly ? Database.Sessions.Guard?.WhyNoConsequences(Inner) : null;
+
     private StandbyWatch.Wait BeginWait() => Database.Standbys?.Begin() ?? default;
+
+    private async ValueTask<Client.AloneEnd> RefuseAsync(Refusal why)
+    {
+        await RollbackAsync(CancellationToken.None).ConfigureAwait(false);
+        return new(false, Of(why));
+    }
 
     /// <summary>A commit with consequences is flushed, even where the owner accepts the loss of others.</summary>
     private DriverUse UseAlone(ServerLook? before) => _use with

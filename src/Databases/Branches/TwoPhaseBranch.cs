@@ -157,6 +157,11 @@ internal sealed partial class TwoPhaseBranch(XaBranch branch, DriverUse use) : B
             return await LostAsync().ConfigureAwait(false);
         }
 
+        if (WhyNotAlone is { } why)
+        {
+            return await RefuseAsync(why).ConfigureAwait(false);
+        }
+
         (long sent, ServerLook? before) = (Database.Time.GetTimestamp(), Database.Replicated?.Invoke());
         (DriverUse use, StandbyWatch.Wait wait) = (UseAlone(before), HasConsequences ? BeginWait() : default);
         OnePhaseResult result = await Dialect.CommitOnePhaseAsync(Inner, _name, Branch.Mode, use, cancellation)
@@ -169,6 +174,11 @@ internal sealed partial class TwoPhaseBranch(XaBranch branch, DriverUse use) : B
         if (!Blocking.Run(IsReadyToCommitAloneAsync()))
         {
             return Blocking.Run(LostAsync());
+        }
+
+        if (WhyNotAlone is { } why)
+        {
+            return Blocking.Run(RefuseAsync(why));
         }
 
         (long sent, ServerLook? before) = (Database.Time.GetTimestamp(), Database.Replicated?.Invoke());

@@ -9,6 +9,12 @@ internal interface IBranchGuard
     /// <summary>Returns why the application's SQL must not run, or null. Throws what the driver throws.</summary>
     ValueTask<Refusal?> CheckAsync(DbConnection connection, string sql, CancellationToken cancel);
 
+    /// <summary>Returns why nothing outside the database may follow the branch's commit, or null.</summary>
+    Refusal? WhyNoConsequences(DbConnection connection);
+
+    /// <summary>Returns why the server's settings make it refuse each prepare and message, or null.</summary>
+    Task<string?> WhyRefusingAsync(DbConnection connection, CancellationToken cancel);
+
     /// <summary>Like <see cref="XaDialect.PrepareAsync"/>, but Ready only if the branch will last.</summary>
     ValueTask<PrepareResult> PrepareAsync(DbConnection connection, string branch, CancellationToken cancel);
 }

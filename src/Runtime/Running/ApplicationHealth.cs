@@ -49,8 +49,7 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
         }
 
         XaDatabase[] databases = [.. runtime.Setup.Databases.Values];
-        Task<string?[]> connecting =
-            Task.WhenAll(databases.Select(one => ConnectionProbe.WhyNotAsync(one, cancellation)));
+        Task<string?[]> connecting = Task.WhenAll(databases.Select(one => ProbeAsync(one, findings, cancellation)));
         Task oldLogs = Task.WhenAll(
             parts.Manager?.OldLogs is { } old
                 ? new AdoptionHealth(old).CheckAsync(findings, cancellation)
@@ -77,7 +76,9 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
 
         if (!parts.IsEmbedded)
         {
-            parts.Health.Journal.Check(findings); // an embedded manager reports the journal itself
+            // An embedded manager reports these itself.
+            parts.Health.Journal.Check(findings);
+            Array.ForEach([.. databases.Select(one => one.Standbys?.Problem).OfType<HealthProblem>()], findings.Add);
         }
 
         findings.Include(own.ToReport());
@@ -110,6 +111,31 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
             ?.Cause;
         bool isKnown = report.Readings.Any(one => one.Name == ReadingNames.DatabaseUp && one.Subject == name);
         return why is null && isKnown ? null : RecoveryProbe.Explain(parts, name, why ?? DatabaseHealth.NotServed);
+    }
+
+    /// <summary>Returns why the database cannot be reached. Adds a setting that fails the program's commits.</summary>
+    private async Task<string?> ProbeAsync(XaDatabase database, HealthFindings findings, CancellationToken cancel)
+    {
+        bool needsDurability = database is { IsReadOnly: false, IsOnePhase: false }
+            && (runtime.Setup.Databases.Values.Count(one => !one.IsReadOnly) > 1
+                || runtime.Setup.Code is not { Outbox: null, Inbox: null });
+        string? refusal = null, failure = await ConnectionProbe.WhyNotAsync(
+            database,
+            async (connection, timeout) =>
+            {
+                await database.Engine.RequirePrimaryAsync(connection, timeout).ConfigureAwait(false);
+                refusal = needsDurability && database.Sessions.Guard is { } guard
+                    ? await guard.WhyRefusingAsync(connection, timeout).ConfigureAwait(false)
+                    : null;
+            },
+            cancel).ConfigureAwait(false);
+        if (refusal is not null)
+        {
+            findings.Add(ProblemTable.TransactionsFailing.Of(
+                database.Name, $"{database.Name} refuses two-phase commits and messages: {refusal}", ""));
+        }
+
+        return failure;
     }
 
     /// <summary>Returns null, and adds the reason, if the manager cannot be asked.</summary>

@@ -33,6 +33,16 @@ internal sealed class MySqlGuard(MySqlDialect dialect, XaDatabase database) : IB
         return null;
     }
 
+    public Refusal? WhyNoConsequences(DbConnection connection) =>
+        WhyLossy(connection, "the data of a transaction whose AfterCommit callback has run")?.Refusal;
+
+    public async Task<string?> WhyRefusingAsync(DbConnection connection, CancellationToken cancel)
+    {
+        string query = $"SELECT {ServerSettings.Column(isMariaDb: false)} LIMIT 1";
+        ServerSettings.KeepFor(connection, await Sql.ScalarAsync(connection, query, cancel).ConfigureAwait(false));
+        return WhyLossy(connection, "a commit")?.Refusal.Text;
+    }
+
     public async ValueTask<PrepareResult> PrepareAsync(DbConnection connection, string branch, CancellationToken cancel)
     {
         if (WhyLossy(connection, "the prepared branch, and split the transaction") is { } lossy)

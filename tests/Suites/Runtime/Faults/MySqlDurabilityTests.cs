@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Transactions;
 using Ccr.Messaging;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
@@ -65,6 +66,52 @@ public sealed class MySqlDurabilityTests(Servers servers, ITestOutputHelper outp
         ];
 
         Assert.All(errors, error => Assert.Contains("sync_binlog is not 1", error.Message));
+    }
+
+    [Fact]
+    public async Task Such_a_server_runs_no_callback()
+    {
+        await using MariaDbInstance server = await StartServerAsync("sync-binlog=0");
+        using TcpProxy gate = new(server.Port);
+        Db stock = StockOf(server, gate);
+        await using CcrRuntime ccr = await StartAsync([stock]);
+        int calls = 0;
+
+        Exception[] errors =
+        [
+            await Assert.ThrowsAnyAsync<Exception>(() => ccr.RunAsync(SellAndCallAsync)),
+            await Assert.ThrowsAnyAsync<Exception>(() => Task.Run(async () =>
+            {
+                using TransactionScope scope = Scope();
+                await SellAndCallAsync(default);
+                scope.Complete();
+            })),
+        ];
+
+        Assert.All(errors, error => Assert.Contains("sync_binlog is not 1", $"{error}"));
+        await AssertEndedAsync(1, isThere: false, stock);
+        Assert.Empty((await ccr.Health.RefreshAsync(default)).Problems);
+        await server.ExecuteAsync("SET GLOBAL sync_binlog = 1");
+        await ccr.RunAsync(SellAndCallAsync);
+        Assert.Equal(1, calls);
+
+        async Task SellAndCallAsync(CancellationToken cancel)
+        {
+            await InsertAsync(await ccr.OpenAsync("stock", cancel), 1);
+            ccr.AfterCommit(() => calls++);
+        }
+    }
+
+    [Fact]
+    public async Task The_health_names_the_setting_before_the_first_refusal()
+    {
+        await using MariaDbInstance server = await StartServerAsync("sync-binlog=0");
+        using TcpProxy gate = new(server.Port);
+        await using CcrRuntime ccr = await StartAsync([await DatabaseAsync("orders"), StockOf(server, gate)]);
+
+        Assert.Contains("sync_binlog is not 1", Assert.Single((await ccr.Health.RefreshAsync(default)).Problems).Cause);
+        await server.ExecuteAsync("SET GLOBAL sync_binlog = 1");
+        await Until.TrueAsync(async () => (await ccr.Health.RefreshAsync(default)).Problems is [], "it is healthy");
     }
 
     [Fact]
