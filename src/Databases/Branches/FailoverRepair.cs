@@ -153,7 +153,7 @@ internal sealed class FailoverRepair(XaDatabase database)
     /// Damage belongs to a transaction, and the manager no longer knows those that are lost. So an empty transaction
     /// carries the report, which is then stored, shown and forgotten like any other.
     /// </summary>
-    private async Task ReportAsync(CcrClient client, string text, CancellationToken cancel)
+    public async Task ReportAsync(CcrClient client, string text, CancellationToken cancel)
     {
         AtomicAction carrier = await client.BeginAsync(null, isAssisted: true, cancel).ConfigureAwait(false);
         await using (carrier.ConfigureAwait(false))

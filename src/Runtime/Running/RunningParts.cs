@@ -109,6 +109,9 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
         Questions = Keep(new ManagerQueries(() => Layout.ManagerSocket, Time));
         await Task.WhenAll(setup.Registered.Zip(reached, (one, app) => CheckRecoveryAsync(one.Name, app, cancellation)))
             .ConfigureAwait(false);
+        await Keep(new GapKeeper(setup, (one, cancel) => ConnectAsync(survey, one, cancel)))
+            .StartAsync(looks: !(await Task.WhenAll(reached).ConfigureAwait(false)).Contains(false))
+            .ConfigureAwait(false);
         if (lifetime is null)
         {
             Keep(new SignalDrain(Client));

@@ -252,6 +252,9 @@ public sealed class XaDatabase
 
     internal FailoverRepair Repair { get; }
 
+    /// <summary>True once a branch has begun here.</summary>
+    internal bool HasBegun => _knowsPooler;
+
     /// <summary>Asks once, before the first branch begins.</summary>
     internal async ValueTask LookForPoolerAsync(DbConnection connection, CancellationToken cancel)
     {

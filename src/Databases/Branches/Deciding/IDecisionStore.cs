@@ -31,6 +31,12 @@ internal interface IDecisionStore
     /// <summary>Writes or renews a <see cref="ProcessMark"/>, and deletes the marks that are no longer kept.</summary>
     Task WriteMarkAsync(DbConnection connection, Guid key, int ageSeconds);
 
+    /// <summary>The keys of all <see cref="StandbyGap"/>s. There are none without a table.</summary>
+    Task<IReadOnlyList<Guid>> ReadGapsAsync(DbConnection connection, CancellationToken cancel);
+
+    /// <summary>Adds and deletes gaps in one transaction. It can be repeated.</summary>
+    Task ChangeGapsAsync(DbConnection connection, Guid[] added, Guid[] deleted, CancellationToken cancel);
+
     /// <summary>What names of branches call the database; 0: it has decided nothing.</summary>
     Task<ulong> IdentityAsync(DbConnection connection, string name, CancellationToken cancel);
 

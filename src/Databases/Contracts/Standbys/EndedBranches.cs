@@ -137,7 +137,7 @@ internal sealed class EndedBranches(string database, TimeProvider time)
         }
     }
 
-    private static string TextOf(DateTimeOffset at) => at.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
+    public static string TextOf(DateTimeOffset at) => at.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
 
     private void Append(EndedBranch branch)
     {

@@ -16,6 +16,9 @@ internal sealed class StandbySet(string database, string howToGrant)
     /// <summary>True if the server has no standby, or waits for all of them itself.</summary>
     public bool NeedsNoWait { get; private set; } = true;
 
+    /// <summary>How many standbys have left, and count as removed.</summary>
+    public int Forgotten { get; private set; }
+
     public bool IsEmpty => _all.Count == 0;
 
     /// <summary>The name by which the standby that is furthest behind can be declared.</summary>
@@ -55,7 +58,7 @@ internal sealed class StandbySet(string database, string howToGrant)
         }
 
         // A receiver that has left without a position may have been any tool.
-        _all.RemoveAll(one => one.LeftAtMs is { } left
+        Forgotten += _all.RemoveAll(one => one.LeftAtMs is { } left
             && (endedMs - left >= KnownStandby.ForgottenMs || one.Last.Position == 0));
         NeedsNoWait = _all.TrueForAll(one => one is { LeftAtMs: null, Last.Kind: ReceiverKind.Synchronous });
         (Awaited, Confirmed) = (long.MaxValue, long.MaxValue);

@@ -15,19 +15,6 @@ internal sealed partial class StandbyWatch
     /// <summary>Returns the advice once.</summary>
     public string? TakeAdvice() => Volatile.Read(ref _advice) is null ? null : Interlocked.Exchange(ref _advice, null);
 
-    private async ValueTask<Replication> AwaitTimedAsync(
-        StandbyQuery query, string senders, long began, CancellationToken cancel)
-    {
-        long written = time.GetTimestamp();
-        Replication result = await AwaitAsync(query, senders, shares: true, cancel).ConfigureAwait(false);
-        if (result.IsComplete && !_isAdvised)
-        {
-            Count(time.GetElapsedTime(began, written), time.GetElapsedTime(written));
-        }
-
-        return result;
-    }
-
     private void Count(TimeSpan writing, TimeSpan waiting)
     {
         lock (_lock)

@@ -27,6 +27,11 @@ internal sealed partial class StandbyWatch
     /// <summary>True if the server has a standby for which it does not wait itself.</summary>
     public bool IsAsynchronous => _view is { NeedsNoWait: false };
 
+    public View? Latest => _view;
+
+    /// <summary>What the gaps of other processes show, or null.</summary>
+    public string? Inherited { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     public bool WasRead => _view is not null;
 
     public long MsSinceReading => time.NowMs() - (_view?.AtMs ?? 0);
@@ -43,7 +48,8 @@ internal sealed partial class StandbyWatch
         }
     }
 
-    public HealthProblem? Problem => WhyLeftOut is { } why ? ProblemTable.StandbyLeftOut.Of(database, why, "") : null;
+    public HealthProblem? Problem =>
+        (WhyLeftOut ?? Inherited) is { } why ? ProblemTable.StandbyLeftOut.Of(database, why, "") : null;
 
     /// <summary>
     /// Reads the timeline once after each start of the server. Returns false if the server has just rejected that,
@@ -103,6 +109,7 @@ internal sealed partial class StandbyWatch
                 Confirmed = _standbys.Confirmed,
                 NeedsNoWait = _standbys.NeedsNoWait,
                 HasStandbys = !_standbys.IsEmpty,
+                Forgotten = _standbys.Forgotten,
             };
             Ended.TakeReading(view.Reign, view.Flushed, view.Confirmed, beganMs);
         }
@@ -138,5 +145,8 @@ internal sealed partial class StandbyWatch
         public bool NeedsNoWait { get; init; }
 
         public bool HasStandbys { get; init; }
+
+        /// <inheritdoc cref="StandbySet.Forgotten"/>
+        public int Forgotten { get; init; }
     }
 }

@@ -38,6 +38,9 @@ internal sealed partial class StandbyWatch(string database, StandbySql sql, Func
     /// <summary>The commits of the application, for the time after a failover.</summary>
     public EndedBranches Ended { get; } = new(database, time);
 
+    /// <summary>Stores a <see cref="StandbyGap"/> for a position, before a commit goes on without a standby.</summary>
+    public Func<Reign, long, Task>? Cover { get; set; }
+
     /// <summary>The last reading, if that is recent and has shown nothing to wait for.</summary>
     private View? Quiet => _view is { NeedsNoWait: true } view && time.NowMs() - view.AtMs < QuietMs ? view : null;
 
@@ -104,6 +107,23 @@ internal sealed partial class StandbyWatch(string database, StandbySql sql, Func
     private static ExplainedException Replaced() => new(
         RefusalCode.AssociationLost, "The server has restarted or failed over before its standbys had the write.");
 
+    private async ValueTask<Replication> AwaitCommitAsync(
+        StandbyQuery query, string senders, long began, CancellationToken cancel)
+    {
+        long written = time.GetTimestamp();
+        Replication result = await AwaitAsync(query, senders, shares: true, cancel).ConfigureAwait(false);
+        if (result is { IsComplete: false, Reign: { Timeline.Number: > 0 } reign } && Cover is { } cover)
+        {
+            await cover(reign, result.Position).ConfigureAwait(false);
+        }
+        else if (result.IsComplete && !_isAdvised)
+        {
+            Count(time.GetElapsedTime(began, written), time.GetElapsedTime(written));
+        }
+
+        return result;
+    }
+
     /// <summary>Returns a reading of this server with a higher number than <paramref name="after"/>.</summary>
     private async ValueTask<View> NextAsync(
         StandbyQuery query, string life, long after, int pauseMs, bool shares, CancellationToken cancel)
@@ -165,7 +185,7 @@ internal sealed partial class StandbyWatch(string database, StandbySql sql, Func
         {
             if (watch is not null && senders is not null && senders != quiet?.Senders)
             {
-                return watch.AwaitTimedAsync(QueryOn(connection, cancel), senders, began, cancel);
+                return watch.AwaitCommitAsync(QueryOn(connection, cancel), senders, began, cancel);
             }
 
             watch?.Asked(senders);

@@ -117,6 +117,18 @@ internal sealed class MySqlDecisions(MySqlDialect dialect, string database) : ID
             MySqlDialect.Commit, default).ConfigureAwait(false);
     }
 
+    public async Task<IReadOnlyList<Guid>> ReadGapsAsync(DbConnection connection, CancellationToken cancel) =>
+        await CommentAsync(connection, cancel).ConfigureAwait(false) is null ? [] : await Sql.RowsAsync(
+            connection, $"SELECT action FROM {_table} WHERE {StandbyGap.Rows} LIMIT {SweptAtOnce}",
+            row => Guid.Parse(row.Text(0)), cancel).ConfigureAwait(false);
+
+    public Task ChangeGapsAsync(DbConnection connection, Guid[] added, Guid[] deleted, CancellationToken cancel) =>
+        InTransactionAsync(
+            connection,
+            string.Join(';', deleted.Select(key => $"DELETE FROM {_table} WHERE action = '{key}'")
+                .Concat(added.Select(Fence))),
+            MySqlDialect.Commit, cancel);
+
     /// <summary>Commits a change that leaves no row, but is in the binary log. Returns the server_id.</summary>
     public async Task<long> CommitProbeAsync(DbConnection connection, CancellationToken cancel)
     {

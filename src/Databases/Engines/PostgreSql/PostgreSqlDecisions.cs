@@ -30,6 +30,23 @@ internal sealed class PostgreSqlDecisions(
             connection, () => Sql.ExecuteAsync(connection, replace, default), default);
     }
 
+    public async Task<IReadOnlyList<Guid>> ReadGapsAsync(DbConnection connection, CancellationToken cancel) =>
+        await Sql.ScalarAsync(connection, FormerIdentities.MayRead, cancel).ConfigureAwait(false) is not true
+            ? []
+            : await Sql.RowsAsync(
+                connection, $"SELECT action FROM ccr.decisions WHERE {StandbyGap.Rows}", static row => row.GetGuid(0),
+                cancel).ConfigureAwait(false);
+
+    public Task ChangeGapsAsync(DbConnection connection, Guid[] added, Guid[] deleted, CancellationToken cancel)
+    {
+        string change = string.Join(';', [
+            .. deleted.Select(key => $"DELETE FROM ccr.decisions WHERE action = '{key}'"),
+            .. added.Select(key => "INSERT INTO ccr.decisions (action, committed, forced) "
+                + $"VALUES ('{key}', false, {PostgreSqlStandbys.Forced}) ON CONFLICT (action) DO NOTHING"),
+        ]);
+        return DecisionTable.InTransactionAsync(connection, () => Sql.ExecuteAsync(connection, change, cancel), cancel);
+    }
+
     public Task<ulong> IdentityAsync(DbConnection connection, string name, CancellationToken cancel) =>
         DecisionTable.IdentityAsync(connection, name, cancel);
 

@@ -1,0 +1,83 @@
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Xunit.Abstractions;
+
+namespace Ccr.Runtime.Tests;
+
+/// <summary>Commits without a standby are remembered beyond the end of their process (ADR 0046).</summary>
+[Trait("Category", "Long")]
+public sealed class StandbyGapTests(Servers servers, ITestOutputHelper output) : StandbyTest(servers, output)
+{
+    private const string Gaps = "concat(action, '') LIKE '636731%'";
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(true, true)]
+    public async Task A_later_process_reports_the_loss_of_one_that_was_killed(bool losesLog, bool isMariaDb)
+    {
+        Db stock = await DatabaseAsync("stock", cluster: Primary), orders = await DatabaseAsync("orders", isMariaDb);
+        Db[] databases = losesLog ? [stock, orders] : [orders, stock];
+        await FollowAsync();
+        await using (Worker killed = await StartProcessAsync(SettingsOf(databases)))
+        {
+            await GoesOnAsync(killed, 1, databases);
+            await CaughtUpAsync();
+            Link.Shut();
+            await GoesOnAsync(killed, 2, databases);
+            await killed.KillAsync();
+        }
+
+        await FailOverAsync();
+        Assert.Equal((true, false), (await orders.HasAsync(2), await stock.HasAsync(2)));
+        await StartReplicaAsync(SettingsOf(databases));
+
+        Assert.Contains("A failover of stock", await HealthAsync(LastReplica));
+        string health = await BecomesAsync(LastReplica, HealthStatus.Degraded, "heuristic damage");
+        Assert.Matches(@"from \d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC until the failover", health);
+        await HasRowsAsync(orders, "decisions", 0, Gaps);
+    }
+
+    [Fact]
+    public async Task A_restart_remembers_the_standby_until_it_has_caught_up()
+    {
+        Db[] databases = await LeaveOutAsync();
+        await StopReplicasAsync();
+        await StartShopAsync(databases, patience: 1);
+
+        Assert.Contains("without a standby", await HealthAsync(LastReplica));
+        Link.Open();
+        await CaughtUpAsync();
+        await BecomesAsync(LastReplica, HealthStatus.Healthy);
+        await HasRowsAsync(databases[0], "decisions", 1, $"{Gaps} AND substr(action::text, 25, 1) < '8'"); // closed
+        await CaughtUpAsync();
+        await StopReplicasAsync();
+        await FailOverAsync();
+        await StartShopAsync(databases, patience: 1);
+
+        Assert.Equal("Healthy", await HealthAsync(LastReplica));
+        await HasRowsAsync(databases[0], "decisions", 0, Gaps);
+    }
+
+    [Fact]
+    public async Task The_record_is_written_once_and_removed_when_the_standby_has_caught_up()
+    {
+        Db[] databases = await LeaveOutAsync();
+        await SellAsync(CcrOf(LastReplica), isAssisted: false, 2, databases);
+
+        Assert.Equal("1", await databases[0].AskAsync($"SELECT count(*) FROM ccr.decisions WHERE {Gaps}"));
+        Link.Open();
+        await HasRowsAsync(databases[0], "decisions", 0, Gaps);
+    }
+
+    /// <summary>Commits a sale while the standby of stock is away.</summary>
+    private async Task<Db[]> LeaveOutAsync()
+    {
+        Db[] databases = [await DatabaseAsync("orders"), await DatabaseAsync("stock", cluster: Primary)];
+        await FollowAsync();
+        CcrRuntime ccr = await StartShopAsync(databases, patience: 1);
+        await DecidesAsync(ccr, isAssisted: false, databases);
+        await CaughtUpAsync();
+        Link.Shut();
+        await SellAsync(ccr, isAssisted: false, 1, databases);
+        return databases;
+    }
+}
