@@ -386,10 +386,14 @@ public sealed class OutboxTests(Servers servers, ITestOutputHelper output) : Mes
         await standby.DisconnectAsync();
         if (!isCurrent)
         {
-            // The program has then also had the answer to a heartbeat that the standby lacks.
+            // The program has then also had the answers to two heartbeats that the standby lacks. One is ordinary.
             const string Beat = "SELECT max(beat) FROM ccr.outbox_servers";
-            string lost = await orders.AskAsync(Beat);
-            await Until.TrueAsync(async () => await orders.AskAsync(Beat) != lost, "the next heartbeat", 60_000);
+            for (int beats = 0; beats < 2; beats++)
+            {
+                string lost = await orders.AskAsync(Beat);
+                await Until.TrueAsync(async () => await orders.AskAsync(Beat) != lost, "the next heartbeat", 60_000);
+            }
+
             int failures = Broker.Failures;
             await Until.TrueAsync(() => Broker.Failures > failures + 1, "the next sweep", 60_000);
             orders.Gate.Shut();
