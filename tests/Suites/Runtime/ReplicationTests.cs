@@ -127,6 +127,7 @@ public sealed partial class ReplicationTests(Servers servers, ITestOutputHelper 
         using TcpProxy gate = new(primary.Port);
         Db orders = new("orders", true, "test", gate, sql => primary.ScalarAsync(sql));
         Db[] both = [With(orders, "Default Command Timeout=3"), await DatabaseAsync("other")];
+        await primary.ExecuteAsync($"SET GLOBAL rpl_semi_sync_{SourceOf(primary)}_wait_point = AFTER_SYNC");
         await using CcrRuntime ccr = await StartAsync(both, ccr => ccr.DecideInLog());
         await using NpgsqlConnection holder = await HoldAsync(both[1]);
         Task sale = SellAsync(ccr, false, 1, both);
