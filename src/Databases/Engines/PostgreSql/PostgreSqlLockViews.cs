@@ -88,19 +88,29 @@ internal sealed class PostgreSqlLockViews(DbConnection connection) : ILockViews
         return content[..length];
     }
 
-    /// <summary>Selects the holders and waiters of each lock that has a queue, and the blockers of some.</summary>
+    /// <summary>
+    /// Selects the holders and waiters of each lock that has a queue, and the blockers of some. A parallel worker
+    /// counts as its leader, as in pg_blocking_pids. A transaction would keep its first view of pg_stat_activity, so the
+    /// last statement drops that, and returns no row.
+    /// </summary>
     private static string QueuesQuery(int[] placed) => $"""
-        WITH locks AS MATERIALIZED (
-            SELECT pid, mode, granted, locktype, transactionid, virtualtransaction AS owner, ROW(locktype, database,
-                relation, page, tuple, virtualxid, transactionid, classid, objid, objsubid)::text AS target
-            FROM pg_catalog.pg_locks WHERE mode <> 'SIReadLock')
+        WITH locks AS MATERIALIZED (SELECT * FROM pg_catalog.pg_locks WHERE mode <> 'SIReadLock'),
+        leaders AS MATERIALIZED (
+            SELECT a.pid AS worker, s.pid, s.virtualtransaction AS owner FROM pg_catalog.pg_stat_activity a
+            JOIN locks s ON s.pid = a.leader_pid AND s.virtualxid = s.virtualtransaction),
+        grouped AS MATERIALIZED (
+            SELECT coalesce(g.pid, s.pid) AS pid, mode, granted, locktype, transactionid,
+                coalesce(g.owner, virtualtransaction) AS owner, ROW(locktype, database, relation, page, tuple,
+                    virtualxid, transactionid, classid, objid, objsubid)::text AS target
+            FROM locks s LEFT JOIN leaders g ON g.worker = s.pid)
         SELECT l.target, coalesce(l.pid || ':' || l.owner, 'x' || own.transactionid || ':'), l.pid, l.mode, l.granted,
             CASE WHEN NOT l.granted AND l.pid = ANY (ARRAY[{string.Join(',', placed)}]::int[])
                 THEN array_to_string(pg_catalog.pg_blocking_pids(l.pid), ' ') END
-        FROM locks l
-        LEFT JOIN locks own ON l.pid IS NULL AND own.pid IS NULL AND own.owner = l.owner
+        FROM grouped l
+        LEFT JOIN grouped own ON l.pid IS NULL AND own.pid IS NULL AND own.owner = l.owner
             AND own.locktype = 'transactionid'
-        WHERE l.target IN (SELECT target FROM locks WHERE NOT granted)
+        WHERE l.target IN (SELECT target FROM grouped WHERE NOT granted);
+        SELECT pg_catalog.pg_stat_clear_snapshot() OFFSET 1
         """;
 
     private static PostgreSqlLockQueue.Row ReadRow(DbDataReader row) => new(

@@ -81,6 +81,30 @@ public sealed class LockQueueTests(LoadServers servers) : LoadTest(servers)
     }
 
     [Fact]
+    public async Task A_parallel_worker_waits_as_its_leader()
+    {
+        await using Sessions sessions = await OpenAsync(2);
+        await Banks[0].AskAsync("""
+            CREATE TABLE items AS SELECT generate_series(1, 1000) n; ANALYZE items; GRANT ALL ON items TO PUBLIC;
+            CREATE FUNCTION total() RETURNS bigint LANGUAGE plpgsql PARALLEL SAFE
+                AS 'BEGIN RETURN count(*) FROM accounts; END'; SELECT 1
+            """);
+        await sessions.QueueAsync([(0, TableLocks[7])]);
+        Assert.Empty(await sessions.ReadAsync([])); // the view's transaction begins before the worker exists
+
+        sessions.Begin(1, """
+            SET parallel_setup_cost = 0; SET min_parallel_table_scan_size = 0; SET parallel_leader_participation = off;
+            SET max_parallel_workers_per_gather = 1; SELECT sum(n + total()) FROM items
+            """);
+        await Until.TrueAsync(
+            async () => await sessions.ReadAllPairsAsync() is [var wait] && wait.Waiter != sessions.Backends[1],
+            "the worker waits");
+
+        Assert.Contains(sessions.Backends[0], LockWait.Reach(await sessions.ReadAsync([]), [sessions.Backends[1]]));
+        await sessions.RollBackAsync();
+    }
+
+    [Fact]
     public async Task A_deadlock_through_a_queued_request_has_a_victim()
     {
         await StartAsync();
@@ -150,12 +174,14 @@ public sealed class LockQueueTests(LoadServers servers) : LoadTest(servers)
 
         public string[] Backends { get; } = [.. all.Select(one => $"{one.ProcessID}")];
 
+        public void Begin(int session, string sql) => _running[session] = all[session].ExecuteAsync($"BEGIN; {sql}");
+
         /// <summary>Sends each statement when the one before has ended, or waits for a lock.</summary>
         public async Task QueueAsync(IEnumerable<(int Session, string Sql)> requests)
         {
             foreach ((int i, string sql) in requests)
             {
-                _running[i] = all[i].ExecuteAsync($"BEGIN; {sql}");
+                Begin(i, sql);
                 await Until.PromptlyAsync(
                     async () => _running[i].IsCompleted || await own.ExecuteScalarAsync<bool>(
                         $"SELECT true FROM pg_locks WHERE NOT granted AND pid = {Backends[i]}"),
