@@ -42,7 +42,7 @@ public sealed class ActionRequest : IDisposable
         ArgumentNullException.ThrowIfNull(ask);
         using CancellationTokenSource late = new(Timeout.InfiniteTimeSpan, _action.Client.Time);
         using CancellationTokenRegistration soon = _action.State.Undone.UnsafeRegister(
-            static wait => ((CancellationTokenSource)wait!).CancelAfter(ClientLimits.AnswerPatience), late);
+            static wait => FailureRace.WaitForResponse((CancellationTokenSource)wait!), late);
         return await WaitAsync(ask, late.Token, cancellation).ConfigureAwait(false);
     }
 

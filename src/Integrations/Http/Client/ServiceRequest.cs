@@ -183,8 +183,7 @@ internal abstract class ServiceRequest(string server)
     {
         if (_reasonFollows)
         {
-            await DelayUntilRolledBackAsync(ClientLimits.AnswerPatience)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await WaitForRollbackAsync().ConfigureAwait(false);
         }
     }
 
@@ -216,7 +215,7 @@ internal abstract class ServiceRequest(string server)
 
     protected abstract void NoteOverload(string service);
 
-    protected abstract Task DelayUntilRolledBackAsync(TimeSpan limit);
+    protected abstract Task WaitForRollbackAsync();
 
     protected abstract Task<(RequestContext, ServerPlace)> NumberedAsync(CancellationToken cancellation);
 
@@ -228,7 +227,7 @@ internal abstract class ServiceRequest(string server)
 
     private Refusal Unknown(string instead, bool isOverload) => new(RefusalCode.AssociationLost,
         $"A request to {server} {instead}, so its effect is unknown: retry as a new transaction."
-        + (isOverload && !IsRolledBack ? " After an overload, RunAsync does so only within its retry budget." : ""))
+        + (isOverload && !IsRolledBack ? " After an overload, Ccr does so only within its retry budget." : ""))
     {
         OverloadedService = isOverload && !IsRolledBack ? server : null,
     };
@@ -272,8 +271,7 @@ internal abstract class ServiceRequest(string server)
 
         protected override void NoteOverload(string service) => RetryBudget.NoteOverload(action, service);
 
-        protected override Task DelayUntilRolledBackAsync(TimeSpan limit) =>
-            Task.Delay(limit, action.Client.Time, action.State.Undone);
+        protected override Task WaitForRollbackAsync() => FailureRace.WaitForReasonAsync(action);
 
         protected override void RollBack(Refusal why) => action.State.CanOnlyRollBack(why);
 
@@ -328,8 +326,7 @@ internal abstract class ServiceRequest(string server)
 
         protected override void NoteOverload(string service) => branch.NoteOverload(service);
 
-        protected override Task DelayUntilRolledBackAsync(TimeSpan limit) =>
-            Task.Delay(limit, branch.ServerOptions.Time, branch.Stopped);
+        protected override Task WaitForRollbackAsync() => FailureRace.WaitForReasonAsync(branch);
 
         protected override void RollBack(Refusal why) => branch.Refuse(why);
 

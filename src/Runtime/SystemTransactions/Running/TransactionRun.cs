@@ -280,8 +280,7 @@ internal sealed class TransactionRun(
                 cause is CcrRefusedException { Refusal.Code: RefusalCode.NotBegun }
                 || $"{ServiceNames.StatusCode.ValueOf(cause)}" is "InternalServerError" or "Unknown")) // HTTP, gRPC
         {
-            await Task.Delay(ClientLimits.AnswerPatience, action.Client.Time, action.State.Undone)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await FailureRace.WaitForReasonAsync(action).ConfigureAwait(false);
         }
     }
 
