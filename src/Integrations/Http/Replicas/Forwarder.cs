@@ -22,9 +22,8 @@ internal sealed class Forwarder : IDisposable
 {
     private static readonly HttpRequestOptionsKey<NodeName> Owner = new("ccr-owner");
 
-    private static readonly FrozenSet<string> NotPassed = FrozenSet.Create(
-        StringComparer.OrdinalIgnoreCase, "Connection", "Expect", "Host", "HTTP2-Settings", "Keep-Alive",
-        "Proxy-Connection", "TE", "Transfer-Encoding", "Upgrade", ForwardedRequest.Header);
+    private static readonly FrozenSet<string> NotPassed =
+        FrozenSet.Create(StringComparer.OrdinalIgnoreCase, "Expect", "Host", ForwardedRequest.Header);
 
     private readonly ApplicationCertificate? _certificate;
     private readonly HttpMessageInvoker _client;
@@ -94,7 +93,8 @@ internal sealed class Forwarder : IDisposable
         };
         foreach ((string name, StringValues values) in http.Request.Headers)
         {
-            if (!NotPassed.Contains(name) && !request.Headers.TryAddWithoutValidation(name, values.ToArray()))
+            if (!NotPassed.Contains(name) && !HopHeaders.Contains(name, http.Request.Headers.Connection)
+                && !request.Headers.TryAddWithoutValidation(name, values.ToArray()))
             {
                 (request.Content ??= new ByteArrayContent([])).Headers.TryAddWithoutValidation(name, values.ToArray());
             }

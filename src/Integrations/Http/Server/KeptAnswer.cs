@@ -19,8 +19,8 @@ internal sealed record KeptAnswer(
     int Status, KeyValuePair<string, StringValues>[] Headers, KeyValuePair<string, StringValues>[] Trailers,
     byte[] Body) : IKeptAnswer
 {
-    /// <summary>What belongs to one connection, and is made anew.</summary>
-    private static readonly string[] OfConnection = ["Connection", "Date", "Keep-Alive", "Server", "Transfer-Encoding"];
+    /// <summary>What the web server makes anew, beside the headers of one hop.</summary>
+    private static readonly string[] OfServer = ["Date", "Server"];
 
     public RetryRule Retry { get; init; }
 
@@ -36,7 +36,10 @@ internal sealed record KeptAnswer(
     /// <summary>The answer that was just given.</summary>
     public static KeptAnswer Of(HttpResponse response, byte[] body) => new(
         response.StatusCode,
-        [.. response.Headers.Where(h => !OfConnection.Contains(h.Key, StringComparer.OrdinalIgnoreCase))],
+        [
+            .. response.Headers.Where(h => !HopHeaders.Contains(h.Key, response.Headers.Connection)
+                && !OfServer.Contains(h.Key, StringComparer.OrdinalIgnoreCase)),
+        ],
         response.HttpContext.Features.Get<IHttpResponseTrailersFeature>()?.Trailers?.ToArray() ?? [],
         body);
 

@@ -30,14 +30,9 @@ internal static class LostTransaction
             return null;
         }
 
-        if (headers[TokenHeader].ToString().StartsWith(TokenPrefix, StringComparison.Ordinal))
+        if (TryRejectToken(http) is { } rejected)
         {
-            // A 4xx would look like the service's own rejection, after which a program may commit.
-            http.Response.StatusCode = StatusCodes.Status502BadGateway;
-            http.Response.ContentType = "text/plain; charset=utf-8";
-            return http.Response.WriteAsync(
-                "This request has a token, but would commit outside its transaction, so it was not executed. Send it "
-                + "to /SERVICE/PATH at the port Sidecar:Calls of the caller's own sidecar.\n");
+            return rejected;
         }
 
         // Only a request in a transaction counts its attempts.
@@ -48,6 +43,22 @@ internal static class LostTransaction
             + "in a gateway or a forwarding service. Let a gateway pass that header on. In a service, call this one "
             + "with a client of IHttpClientFactory. If the request is meant to commit on its own, remove the header "
             + $"{ResponseMarks.AttemptHeader} too.");
+    }
+
+    /// <summary>Responds to a request that has bypassed its caller's sidecar, or returns null.</summary>
+    public static Task? TryRejectToken(HttpContext http)
+    {
+        if (!http.Request.Headers[TokenHeader].ToString().StartsWith(TokenPrefix, StringComparison.Ordinal))
+        {
+            return null;
+        }
+
+        // A 4xx would look like the service's own rejection, after which a program may commit.
+        http.Response.StatusCode = StatusCodes.Status502BadGateway;
+        http.Response.ContentType = "text/plain; charset=utf-8";
+        return http.Response.WriteAsync(
+            "This request has a token, but would run outside its transaction, so it was not executed. Send it to "
+            + "/SERVICE/PATH at the port Sidecar:Calls of the caller's own sidecar.\n");
     }
 
     /// <summary>Responds to a gRPC call that cannot join, or returns null if it can.</summary>
