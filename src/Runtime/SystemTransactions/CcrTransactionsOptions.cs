@@ -45,4 +45,8 @@ public sealed record CcrTransactionsOptions
 
     /// <summary>The clock for timeouts and delays.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
+
+    /// <summary>What the report of a timeout advises. The sidecar names its own option.</summary>
+    internal string TimeoutAdvice { get; init; } =
+        "Give the TransactionScope a longer timeout, or do less work in it. For RunAsync, set CcrRunOptions.Timeout.";
 }

@@ -69,7 +69,8 @@ internal static class AbruptEnd
         if (WhyAborted(scope.Transaction) is TimeoutException)
         {
             DateTime now = owner.Options.Time.GetUtcNow().UtcDateTime;
-            why = ErrorMessages.TimeOver(now - scope.Transaction.TransactionInformation.CreationTime);
+            why = ErrorMessages.TimeOver(
+                now - scope.Transaction.TransactionInformation.CreationTime, owner.Options.TimeoutAdvice);
             owner.Log($"{scope.Action.Id}: {why}");
             if (scope.Action.State.Watch is { } watch)
             {

@@ -27,7 +27,7 @@ internal static class ErrorMessages
         + "Await all tasks inside the work, for example with Task.WhenAll.";
 
     public const string Over =
-        "The transaction has ended: it was rolled back, or has timed out. Retry with a new TransactionScope.";
+        "The transaction has ended: it was rolled back, or has timed out. Retry as a new transaction.";
 
     public const string BranchOver =
         "This RunAsync has joined the transaction of a request, which was rolled back. Nothing was committed. Await "
@@ -92,10 +92,9 @@ internal static class ErrorMessages
         + "transaction. Register the context with UseCcr. If the write is meant to commit on its own, put it in a "
         + "TransactionScope with Suppress.";
 
-    public static string TimeOver(TimeSpan after) => string.Create(CultureInfo.InvariantCulture,
+    public static string TimeOver(TimeSpan after, string advice) => string.Create(CultureInfo.InvariantCulture,
         $"The transaction timed out after {after.TotalSeconds:0.0} s. It was rolled back, and its running statements "
-        + $"were cancelled. Give the TransactionScope a longer timeout, or do less work in it. For RunAsync, set "
-        + $"CcrRunOptions.Timeout.");
+        + $"were cancelled. {advice}");
 
     public static string NotDecided(string database) =>
         $"The response of the deciding database {database} was lost, and it had not committed, so the transaction is "
