@@ -36,6 +36,15 @@ public sealed class RecipeTests(Servers servers) : ClientTest(servers)
         AssertKeepsOneRowAsync(Python, "django_transactions.py");
 
     [Fact]
+    [Needs($"{Psycopg2} {Django}")]
+    public async Task Django_joins_although_its_ordinary_connection_is_open_and_gets_that_back()
+    {
+        await RunAsync([Python, "django_open_connection.py", Id, $"{Servers.First.Port}"]);
+
+        Assert.Equal([$"{Id}-kept"], await IdsAsync("orders", Id));
+    }
+
+    [Fact]
     [Needs("node npm")]
     public async Task Knex_commits_and_rolls_back_its_own_transactions()
     {
