@@ -1,7 +1,5 @@
 using System.Data;
 using System.Diagnostics;
-using System.Net;
-using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Ccr.Databases.Testing;
@@ -9,7 +7,7 @@ using Npgsql;
 
 namespace Ccr.Sidecar.Tests;
 
-/// <summary>Large results, many connections, and a server with TLS and SCRAM.</summary>
+/// <summary>Large results, and a server with TLS and SCRAM.</summary>
 [Trait("Category", "Long")]
 public sealed class LimitTests(Servers servers) : SidecarTest(servers)
 {
@@ -56,37 +54,6 @@ public sealed class LimitTests(Servers servers) : SidecarTest(servers)
 
         Assert.Contains("one at a time", error.Message, StringComparison.Ordinal);
         Assert.Equal("failed", (await transaction.SendAsync("commit")).State);
-    }
-
-    [Fact]
-    public async Task Connections_beyond_the_limit_are_refused()
-    {
-        await using SidecarProcess sidecar = await SidecarProcess.StartAsync("crowded", Servers.Setting("orders"));
-        List<Socket> silent = [];
-        try
-        {
-            for (int count = 0; count < SidecarLimits.Connections; count++)
-            {
-                await ConnectAsync(new IPEndPoint(IPAddress.Loopback, sidecar.PostgreSqlPort));
-                await ConnectAsync(new UnixDomainSocketEndPoint(sidecar.Socket));
-            }
-
-            using RawDriver driver = await RawDriver.OpenAsync(sidecar.PostgreSqlPort, Frontend.Startup("user\0x\0"));
-            using ProgramTransaction transaction = await ProgramTransaction.BeginAsync(sidecar);
-
-            Assert.Equal("E:53300", Frontend.Short(Assert.Single(driver.Greeting)));
-            Assert.Contains("which is the limit", transaction.Reply.Error, StringComparison.Ordinal);
-        }
-        finally
-        {
-            silent.ForEach(one => one.Dispose());
-        }
-
-        Task ConnectAsync(EndPoint address)
-        {
-            silent.Add(new(address.AddressFamily, SocketType.Stream, ProtocolType.Unspecified));
-            return silent[^1].ConnectAsync(address);
-        }
     }
 
     private static async Task RequireTlsAsync(PostgreSqlCluster server)

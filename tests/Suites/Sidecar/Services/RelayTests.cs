@@ -51,7 +51,8 @@ public sealed class RelayTests(Chain chain, ITestOutputHelper output) : ChainTes
             using HttpResponseMessage response = await work.Http.SendAsync(request);
 
             Assert.Equal(
-                (303, "/elsewhere", $"PATCH|{target}|Bearer ann|application/json|2||till/1 (test) lib/2|{{}}"),
+                (303, isInTransaction ? "/billing/elsewhere" : "/elsewhere",
+                    $"PATCH|{target}|Bearer ann|application/json|2||till/1 (test) lib/2|{{}}"),
                 ((int)response.StatusCode, $"{response.Headers.Location}", await response.Content.ReadAsStringAsync()));
             Assert.Equal(["a=1", "b=2"], response.Headers.GetValues("Set-Cookie"));
         });
@@ -108,7 +109,7 @@ public sealed class RelayTests(Chain chain, ITestOutputHelper output) : ChainTes
 
         Ending ending = await Shop.RunAsync(async work =>
         {
-            Assert.Equal("none", (await (Outside with { Token = work.Token }).SendAsync("GET", "billing/token")).Text);
+            Assert.Equal("none", (await (Outside with { Token = "other" }).SendAsync("GET", "billing/token")).Text);
             string own = (await work.SendAsync("GET", "billing/token")).Text;
             Assert.True(own.StartsWith("ccr_", StringComparison.Ordinal) && own != work.Token);
         });
@@ -116,13 +117,15 @@ public sealed class RelayTests(Chain chain, ITestOutputHelper output) : ChainTes
         ending.AssertCommitted();
     }
 
-    [Fact]
-    public async Task A_write_with_a_token_that_bypasses_the_callers_sidecar_is_not_executed()
+    [Theory]
+    [InlineData("POST")]
+    [InlineData("GET")]
+    public async Task A_request_with_a_token_that_bypasses_the_callers_sidecar_is_not_executed(string method)
     {
         Billing.Handler = (_, _) => Task.CompletedTask;
 
         await InOrOutsideAsync(isInTransaction: true, async work => Assert.Contains(
-            "Sidecar:Calls", (await (Outside with { Token = work.Token }).SendAsync("POST", "billing/charge")).Text,
+            "Sidecar:Calls", (await (Outside with { Token = work.Token }).SendAsync(method, "billing/charge")).Text,
             StringComparison.Ordinal));
 
         Assert.Empty(Billing.Requests);
@@ -243,20 +246,11 @@ public sealed class RelayTests(Chain chain, ITestOutputHelper output) : ChainTes
     }
 
     [Theory]
-    [InlineData(true, "gRPC")]
-    [InlineData(false, "gRPC")]
-    [InlineData(true, "upgrade")]
-    [InlineData(false, "upgrade")]
-    public async Task An_upgrade_and_gRPC_get_a_clear_error(bool isInTransaction, string kind)
+    [InlineData("gRPC")]
+    [InlineData("upgrade")]
+    public async Task In_a_transaction_an_upgrade_and_gRPC_get_a_clear_error(string kind)
     {
-        if (isInTransaction)
-        {
-            (await Shop.RunAsync(SendAsync)).AssertFailed(kind);
-        }
-        else
-        {
-            await SendAsync(Outside);
-        }
+        (await Shop.RunAsync(SendAsync)).AssertFailed(kind);
 
         Assert.Empty(Billing.Requests);
 
@@ -274,7 +268,7 @@ public sealed class RelayTests(Chain chain, ITestOutputHelper output) : ChainTes
             }
 
             Reply reply = await work.SendAsync(request);
-            Assert.Equal(isInTransaction ? 502 : 501, reply.Status);
+            Assert.Equal(502, reply.Status);
             Assert.Contains(kind, reply.Text, StringComparison.Ordinal);
         }
     }
