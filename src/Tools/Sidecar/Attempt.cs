@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Runtime.ExceptionServices;
 using System.Security.Cryptography;
+using Ccr.Client;
 
 namespace Ccr.Sidecar;
 
@@ -9,15 +10,23 @@ namespace Ccr.Sidecar;
 /// its token work in the transaction in which it was created.
 /// </summary>
 /// <param name="stopped">Cancelled when the transaction is rolled back.</param>
-internal sealed class Attempt(CancellationToken stopped) : IDisposable
+/// <param name="isLate">Returns true once the transaction's time is up, if that is known here.</param>
+internal sealed class Attempt(CancellationToken stopped, Func<bool>? isLate = null) : IDisposable
 {
+    public const string TimedOut = "The transaction has reached its timeout (timeoutMs), and was rolled back.";
+
+    public const string RolledBackAtCaller =
+        $"{RolledBack} Its caller gets the reason, such as its timeout (timeoutMs).";
+
     public const string NotOpen =
         "No open transaction has this token. Connect in each transaction, and do not keep the connection.";
 
+    private const string RolledBack = "The transaction was rolled back while the program worked.";
     private const string TokenPrefix = Ccr.Http.LostTransaction.TokenPrefix;
     private const int TokenDigits = 32;
 
     private readonly ExecutionContext _transaction = ExecutionContext.Capture()!;
+    private readonly TransactionContext? _context = TransactionContext.Current;
     private readonly CancellationTokenSource _closing = new();
     private readonly TaskCompletionSource _unused = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ConcurrentDictionary<string, SemaphoreSlim> _turns = new(concurrencyLevel: 1, capacity: 3);
@@ -26,6 +35,7 @@ internal sealed class Attempt(CancellationToken stopped) : IDisposable
     private Exception? _failure, _unfinished;
     private int _users;
     private bool _isClosed;
+    private bool? _hasTimedOut;
 
     public string Token { get; } = TokenPrefix + RandomNumberGenerator.GetHexString(TokenDigits, lowercase: true);
 
@@ -37,10 +47,14 @@ internal sealed class Attempt(CancellationToken stopped) : IDisposable
     /// <summary>Cancelled when the transaction is rolled back, also after the work has ended.</summary>
     public CancellationToken Stopped => stopped;
 
+    /// <summary>True if the timeout has caused the rollback. The first answer after the rollback stays.</summary>
+    public bool HasTimedOut => stopped.IsCancellationRequested && (_hasTimedOut ??= isLate?.Invoke() == true);
+
     /// <summary>The error for a statement or a call that comes after <see cref="Closing"/>.</summary>
-    public string WhyClosed => stopped.IsCancellationRequested
-        ? "The transaction was rolled back while the program worked, as at its timeout (timeoutMs)."
-        : NotOpen;
+    public string WhyClosed => !stopped.IsCancellationRequested ? NotOpen
+        : HasTimedOut ? TimedOut
+        : _context is TransactionContext.Root root ? $"{RolledBack} {root.Action.RolledBackBecause?.Text}".TrimEnd()
+        : RolledBackAtCaller;
 
     /// <summary>
     /// The last error that the program got. If the program gives up, this error decides the retry. A later statement or
@@ -73,7 +87,7 @@ internal sealed class Attempt(CancellationToken stopped) : IDisposable
     {
         lock (_lock)
         {
-            _users += _isClosed ? throw new InvalidOperationException(NotOpen) : 1;
+            _users += _isClosed ? throw new InvalidOperationException(WhyClosed) : 1;
             IsUsed = true;
         }
 
@@ -121,6 +135,15 @@ internal sealed class Attempt(CancellationToken stopped) : IDisposable
         lock (_lock)
         {
             return (_requests ??= []).Add(fingerprint);
+        }
+    }
+
+    /// <summary>The service has undone a call, so it may be sent again.</summary>
+    public void RemoveRequest(string fingerprint)
+    {
+        lock (_lock)
+        {
+            _requests?.Remove(fingerprint);
         }
     }
 

@@ -6,6 +6,9 @@ internal static class SidecarLimits
     /// <summary>The connections of each port, and of the control socket.</summary>
     public const int Connections = 1_000;
 
+    /// <summary>The running requests without a transaction. They leave the other connections to transactions.</summary>
+    public const int PassedRequests = 900;
+
     public const int LineBytes = 4_096;
 
     /// <summary>A driver's message with SQL, which is scanned whole. Parameters and rows have no limit.</summary>
@@ -19,6 +22,21 @@ internal static class SidecarLimits
 
     /// <summary>An HTTP body in a transaction.</summary>
     public const int BodyBytes = 32 << 20;
+
+    /// <summary>The first line of an HTTP request, and its headers.</summary>
+    public const int HeadBytes = 64 << 10;
+
+    /// <summary>The same for a call, which only the program can send.</summary>
+    public const int CallHeadBytes = 1 << 20;
+
+    /// <summary>The number of a request's headers.</summary>
+    public const int Headers = 1_000;
+
+    /// <summary>How long a server that has begun to respond may leave the request unread.</summary>
+    public static readonly TimeSpan UnreadRequest = TimeSpan.FromSeconds(30);
+
+    /// <summary>The wait for the outcome after the timeout. The timer of .NET can be a second late.</summary>
+    public static readonly TimeSpan Overdue = TimeSpan.FromMilliseconds(1_500);
 
     /// <summary>The wait for the first line or message of a connection.</summary>
     public static readonly TimeSpan Handshake = TimeSpan.FromSeconds(10);

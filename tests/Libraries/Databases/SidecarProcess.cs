@@ -43,7 +43,10 @@ public sealed class SidecarProcess : IAsyncDisposable
     public Dictionary<string, string?> Environment => new() { ["CCR_SOCKET"] = Socket };
 
     /// <param name="application">The application's name.</param>
-    /// <param name="settings">Further settings, each as KEY=VALUE. They replace the usual ones.</param>
+    /// <param name="settings">
+    /// Further settings, each as KEY=VALUE. They replace the usual ones. Those that begin with
+    /// DOTNET_ are variables.
+    /// </param>
     public static async Task<SidecarProcess> StartAsync(string application, params string[] settings)
     {
         SidecarProcess sidecar = new(application, settings);
@@ -63,7 +66,9 @@ public sealed class SidecarProcess : IAsyncDisposable
     {
         _earlierLog += Process?.Error;
         Process?.Dispose();
-        Process = new TestCommand([Program, .. _settings.Select(one => $"--{one}")])
+        ILookup<bool, string> isVariable =
+            _settings.ToLookup(one => one.StartsWith("DOTNET_", StringComparison.Ordinal));
+        Process = new TestCommand(["env", .. isVariable[true], Program, .. isVariable[false].Select(one => $"--{one}")])
         {
             Directory = _folder.FullName,
             Environment = new() { ["TMPDIR"] = _folder.FullName },

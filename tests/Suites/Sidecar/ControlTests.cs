@@ -36,12 +36,24 @@ public sealed class ControlTests(Servers servers) : SidecarTest(servers)
     [InlineData("""{"isolation":"snapshot"}""", "no snapshots")]
     [InlineData("""{"timeoutMs":"5s"}""", "whole number")]
     [InlineData("begin", "JSON object")]
+    [InlineData("{", "on one line")]
+    [InlineData("""{"version":"2"}""", "only version 1")]
     public async Task A_wrong_first_line_gets_its_cause(string line, string cause)
     {
         using ProgramTransaction transaction = await ProgramTransaction.BeginAsync(Shop, line);
 
         Assert.Equal("failed", transaction.Reply.State);
         Assert.Contains(cause, transaction.Reply.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Numbers_in_quotes_work()
+    {
+        using ProgramTransaction transaction =
+            await ProgramTransaction.BeginAsync(Shop, """{"version":"1","timeoutMs":"50000","retries":"0"}""");
+        await Assert.ThrowsAsync<PostgresException>(() => transaction.ExecuteAsync("stock", Conflict));
+
+        Assert.Equal("failed", (await transaction.SendAsync("rollback")).State);
     }
 
     [Fact]
@@ -178,6 +190,24 @@ public sealed class ControlTests(Servers servers) : SidecarTest(servers)
         Assert.Contains("ccr_commit_duration_seconds_count", metrics, StringComparison.Ordinal);
         Assert.Contains("ccr_action_active", metrics, StringComparison.Ordinal);
         Assert.Equal(HttpStatusCode.NotFound, (await http.GetAsync("other")).StatusCode);
+    }
+
+    [Fact]
+    public async Task A_failed_probe_is_not_logged()
+    {
+        await using PostgreSqlCluster server = await PostgreSqlCluster.StartNewAsync();
+        await using SidecarProcess sidecar =
+            await SidecarProcess.StartAsync("probed", $"Ccr:Databases:own:Connection={server.TcpConnectionString()}");
+        using HttpClient http = new(new SocketsHttpHandler { UseProxy = false });
+
+        await server.StopAsync();
+        await Until.TrueAsync(
+            async () => await (await http.GetAsync($"{sidecar.HealthUrl}health")).Content.ReadAsStringAsync()
+                is not ['H', ..],
+            "the health check fails");
+
+        sidecar.Process.Signal("TERM");
+        Assert.DoesNotContain("HealthCheckService", (await sidecar.Process.WaitAsync(Wait.Limit)).Text);
     }
 
     [Fact]

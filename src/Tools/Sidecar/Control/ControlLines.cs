@@ -1,4 +1,5 @@
 using System.Data;
+using System.Globalization;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -10,7 +11,7 @@ internal static class BeginLine
 {
     public const int Version = 1;
 
-    private const string Form = """The first line must be a JSON object, such as {"version":1}.""";
+    private const string Form = """The first line must be a JSON object on one line, such as {"version":1}.""";
 
     /// <exception cref="FormatException">The line is not valid. The message says why.</exception>
     public static CcrRunOptions Parse(string line)
@@ -49,7 +50,9 @@ internal static class BeginLine
     };
 
     private static int? NumberOf(JsonElement value) =>
-        value.ValueKind == JsonValueKind.Number && value.TryGetDouble(out double number) && number == (int)number
+        value.ValueKind is JsonValueKind.Number or JsonValueKind.String
+        && double.TryParse(value.ToString(), NumberStyles.Float, CultureInfo.InvariantCulture, out double number)
+        && number == (int)number
             ? (int)number
             : null;
 

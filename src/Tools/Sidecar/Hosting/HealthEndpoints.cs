@@ -7,7 +7,11 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace Ccr.Sidecar;
 
 /// <summary>The probes and the metrics, as docs/KUBERNETES.md maps them in an application.</summary>
-internal sealed class HealthEndpoints(IServiceProvider services, Func<bool> isRunning) : IDisposable
+/// <param name="services">The services of the sidecar's host.</param>
+/// <param name="isRunning">Returns false during the start and the stop.</param>
+/// <param name="fullPorts">The settings of the ports that are full when it is enumerated.</param>
+internal sealed class HealthEndpoints(IServiceProvider services, Func<bool> isRunning, IEnumerable<string> fullPorts)
+    : IDisposable
 {
     private readonly PrometheusExporter _metrics = new(hasClient: true);
 
@@ -16,8 +20,8 @@ internal sealed class HealthEndpoints(IServiceProvider services, Func<bool> isRu
         EndpointResponse response = http.Request.Path.Value switch
         {
             "/live" => Report(HealthStatus.Healthy),
-            "/ready" => await CheckAsync("ccr-ready", http.RequestAborted),
-            "/health" => await CheckAsync("ccr", http.RequestAborted),
+            "/ready" => Report(await CheckAsync("ccr-ready", http.RequestAborted)),
+            "/health" => ReportWithPorts(await CheckAsync("ccr", http.RequestAborted)),
             "/metrics" => await _metrics.ScrapeAsync(http.RequestAborted),
             _ => EndpointResponse.Text(404, "The paths are /live, /ready, /health and /metrics."),
         };
@@ -27,10 +31,16 @@ internal sealed class HealthEndpoints(IServiceProvider services, Func<bool> isRu
 
     public void Dispose() => _metrics.Dispose();
 
-    private static EndpointResponse Report(HealthStatus status) => EndpointResponse.Text(
-        status == HealthStatus.Unhealthy ? 503 : 200, $"{status}");
+    private static EndpointResponse Report(HealthStatus status, string details = "") => EndpointResponse.Text(
+        status == HealthStatus.Unhealthy ? 503 : 200, $"{status}{details}");
 
-    private async Task<EndpointResponse> CheckAsync(string name, CancellationToken cancellation) => Report(
+    private EndpointResponse ReportWithPorts(HealthStatus status)
+    {
+        string full = string.Concat(fullPorts.Select(setting => $"\n{setting} is full, and rejects new work."));
+        return Report(full != "" && status == HealthStatus.Healthy ? HealthStatus.Degraded : status, full);
+    }
+
+    private async Task<HealthStatus> CheckAsync(string name, CancellationToken cancellation) =>
         !isRunning() ? HealthStatus.Unhealthy : (await services.GetRequiredService<HealthCheckService>()
-            .CheckHealthAsync(check => check.Name == name, cancellation)).Status);
+            .CheckHealthAsync(check => check.Name == name, cancellation)).Status;
 }

@@ -47,6 +47,10 @@ internal static class SidecarHost
         HostApplicationBuilder builder = ServiceProgram.NewBuilder(LogLevel.Information);
         builder.Logging.AddFilter("Npgsql", LogLevel.Warning).AddFilter("System", LogLevel.Warning);
 
+        // These would log each failed probe and each failed request. Ccr logs why it is not healthy.
+        builder.Logging.AddFilter("Microsoft.Extensions.Diagnostics.HealthChecks", LogLevel.Critical)
+            .AddFilter("Yarp", LogLevel.Error);
+
         // At lower levels, Kestrel logs the text of a malformed request, which may have a token.
         builder.Services.PostConfigure<LoggerFilterOptions>(filters => filters.Rules.Add(
             new(null, "Microsoft.AspNetCore", LogLevel.Warning, null)));
@@ -54,7 +58,9 @@ internal static class SidecarHost
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = SidecarLimits.Stop * 1.5);
         builder.Services.AddSingleton(SidecarOptions.Read(builder.Configuration));
         builder.Services.AddHostedService<SidecarService>(); // it starts before Ccr, and stops after it
-        builder.Services.AddCcr();
+        builder.Services.AddCcr(ccr => ccr.UseScopeOptions(
+            new() { TimeoutAdvice = "Raise timeoutMs, or do less work in the transaction." }));
+        builder.Services.AddHttpForwarder();
         await ServiceProgram.RunHostAsync(builder.Build());
     }
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Text;
 using Ccr.Client.Settings;
+using Ccr.Protocol;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Configuration;
 using Npgsql;
@@ -26,12 +27,15 @@ internal sealed record SidecarOptions(
     private static readonly string[] Names =
         [nameof(Control), nameof(PostgreSql), nameof(Calls), nameof(Listen), nameof(Program), nameof(Health)];
 
+    private static readonly string[] NamesOfCcr = ["Application", "Databases", "ServeAs", "Services"];
+
     public static string DefaultControl =>
         Environment.GetEnvironmentVariable("CCR_SOCKET") is [_, ..] path ? path : "ccr.sock";
 
     /// <exception cref="ArgumentException">A setting is wrong. The message says what to do.</exception>
     public static SidecarOptions Read(IConfiguration all)
     {
+        RequireNoMisspelledSection(all);
         IConfigurationSection section = all.GetSection(Section);
         foreach (IConfigurationSection setting in section.GetChildren())
         {
@@ -53,9 +57,13 @@ internal sealed record SidecarOptions(
             program is null
             || (Uri.TryCreate(program, UriKind.Absolute, out address) && address.Scheme is "http" or "https"),
             $"{Section}:Program must be an address such as http://127.0.0.1:8000.");
+        string? listen = Url(section, nameof(Listen));
+        Require(
+            listen is null || address is null || !IsSame(BindingAddress.Parse(listen), address),
+            $"{Section}:Program must differ from {Section}:Listen, or the sidecar would send requests to itself.");
         return new(
             control, Port(section, nameof(PostgreSql), 5433), Port(section, nameof(Calls), 3500),
-            Url(section, nameof(Listen)), address, Url(section, nameof(Health)));
+            listen, address, Url(section, nameof(Health)));
     }
 
     /// <summary>Checks the section "Ccr" for what a sidecar needs, and for what it cannot do.</summary>
@@ -81,6 +89,26 @@ internal sealed record SidecarOptions(
                 $"Remove Keepalive and Max Auto Prepare from the connection string of {database.Name}. "
                 + "The sidecar supports Tcp Keepalive.");
         }
+    }
+
+    /// <summary>Other sections may be another program's. A short name such as "Ocr" is no sign by itself.</summary>
+    private static void RequireNoMisspelledSection(IConfiguration all)
+    {
+        foreach (IConfigurationSection one in all.GetChildren().Where(one => one.GetChildren().Any()))
+        {
+            string? meant = NearestWord.Of(one.Key, [Section, "Ccr"]);
+            Require(
+                meant is null || meant.Equals(one.Key, StringComparison.OrdinalIgnoreCase)
+                || (meant != Section && !NamesOfCcr.Any(name => one.GetSection(name).Exists())),
+                $"There is no section '{one.Key}': did you mean {meant}?");
+        }
+    }
+
+    private static bool IsSame(BindingAddress listen, Uri program)
+    {
+        static string Plain(string host) => host is "localhost" or "[::1]" ? "127.0.0.1" : host;
+        return listen.Port == program.Port && (Plain(listen.Host) == Plain(program.Host)
+            || (listen.Host is "*" or "+" or "0.0.0.0" or "[::]" && program.IsLoopback));
     }
 
     private static void Require(bool holds, string otherwise)

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net.Sockets;
 using Ccr.Client;
 using Microsoft.AspNetCore.Hosting;
@@ -5,6 +6,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Npgsql;
+using Yarp.ReverseProxy.Forwarder;
 
 namespace Ccr.Sidecar;
 
@@ -19,7 +21,11 @@ internal sealed class SidecarService(IServiceProvider services, SidecarOptions o
     private readonly OpenAttempts _attempts = new();
     private readonly Stack<IDisposable> _parts = [];
     private readonly Stack<WebServer> _servers = [];
+
+    /// <summary>For the setting of each port, whether that port is full.</summary>
+    private readonly ConcurrentQueue<(string Setting, Func<bool> IsFull)> _ports = [];
     private SocketListener? _control;
+    private PassingRelay? _passing;
     private WebServer? _serving;
     private volatile bool _isReady;
 
@@ -30,33 +36,51 @@ internal sealed class SidecarService(IServiceProvider services, SidecarOptions o
         options.Check(ccr.Setup);
         NpgsqlNames.Sidecar.Require(typeof(NpgsqlConnection).Assembly);
         await RemoveOldSocketAsync(cancellationToken);
-        Own(new SocketListener(new DriverPort(ccr, _attempts), _logger))
-            .ListenOnLoopback(options.PostgreSql, "Sidecar:PostgreSql");
+        SocketListener drivers = Own(new SocketListener(new DriverPort(ccr, _attempts), _logger));
+        drivers.ListenOnLoopback(options.PostgreSql, "Sidecar:PostgreSql");
+        _ports.Enqueue(("Sidecar:PostgreSql", () => drivers.Connections.IsFull));
         if (options.Health is { } health)
         {
-            HealthEndpoints endpoints = Own(new HealthEndpoints(services, () => _isReady));
-            _servers.Push(await WebServer.StartAsync(services, "Sidecar:Health", health, endpoints.RespondAsync));
+            HealthEndpoints endpoints = Own(new HealthEndpoints(
+                services, () => _isReady, _ports.Where(port => port.IsFull()).Select(port => port.Setting)));
+            await StartAsync(new WebServer("Sidecar:Health", health, endpoints.RespondAsync));
         }
 
         if (CallsUrl is { } calls)
         {
             CallRelay relay = Own(new CallRelay(ccr.Setup.Settings.Services, _attempts));
-            _servers.Push(await WebServer.StartAsync(services, "Sidecar:Calls", calls, relay.RelayAsync));
+            WebServer server = new("Sidecar:Calls", calls, relay.RelayAsync)
+            {
+                HeadBytes = SidecarLimits.CallHeadBytes,
+                Malformed = new(_attempts),
+            };
+            _ports.Enqueue(("Sidecar:Calls", () => server.Connections.IsFull));
+            await StartAsync(server);
         }
     }
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        if (options is { Listen: { } listen, Program: { } program })
+        if (options is { Listen: { } listen, Program: { } address })
         {
-            ServingRelay relay = Own(new ServingRelay(ccr, _attempts, program));
-            _servers.Push(_serving = await WebServer.StartAsync(
-                services, "Sidecar:Listen", listen, relay.RelayAsync, services.GetServices<IStartupFilter>()));
+            ProgramAddress program = new(address);
+            ServingRelay joining = Own(new ServingRelay(ccr, _attempts, program));
+            _passing = Own(new PassingRelay(services.GetRequiredService<IHttpForwarder>(), program));
+            _serving = new(
+                "Sidecar:Listen", listen,
+                http => TransactionContext.Request is null ? _passing.RelayAsync(http) : joining.RelayAsync(http))
+            {
+                Filters = services.GetServices<IStartupFilter>(),
+                TakesPlainHttp2 = true,
+            };
+            _ports.Enqueue(("Sidecar:Listen", () => _serving.Connections.IsFull || _passing.IsFull));
+            await StartAsync(_serving);
         }
 
         ControlReply open = new(ControlReply.Open) { Port = options.PostgreSql, Calls = CallsUrl };
         _control = Own(new SocketListener(new ControlSocket(ccr, _attempts, open), _logger));
         _control.ListenAt(options.Control, "Sidecar:Control");
+        _ports.Enqueue(("Sidecar:Control", () => _control.Connections.IsFull));
     }
 
     public Task StartedAsync(CancellationToken cancellationToken)
@@ -78,6 +102,7 @@ internal sealed class SidecarService(IServiceProvider services, SidecarOptions o
         limit.CancelAfter(SidecarLimits.Stop);
 
         // A request that is being served may still open a transaction of its own.
+        _passing?.Stop();
         await (_serving?.StopAsync(limit.Token) ?? Task.CompletedTask);
         await (_control?.DrainAsync(limit.Token) ?? Task.CompletedTask).WaitAsync(cancellationToken)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -96,6 +121,12 @@ internal sealed class SidecarService(IServiceProvider services, SidecarOptions o
         {
             part.Dispose();
         }
+    }
+
+    private Task StartAsync(WebServer server)
+    {
+        _servers.Push(server);
+        return server.StartAsync(services);
     }
 
     private T Own<T>(T part)

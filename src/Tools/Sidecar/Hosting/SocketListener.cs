@@ -10,7 +10,8 @@ internal interface IConnectionHandler
     /// <summary>The only message to a connection beyond the limit.</summary>
     ReadOnlyMemory<byte> Overloaded { get; }
 
-    Task ServeAsync(Stream stream, CancellationToken stop);
+    /// <summary>The handler holds the connection while it is in a transaction, and obeys its token.</summary>
+    Task ServeAsync(Stream stream, PortConnections.Connection connection);
 }
 
 /// <summary>A listening socket with a limited number of connections.</summary>
@@ -18,13 +19,14 @@ internal sealed class SocketListener(IConnectionHandler handler, ILogger logger)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
-    private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource _unused = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Socket? _listener;
     private string _address = "";
 
     /// <summary>The connections, and one for the loop that accepts them.</summary>
     private int _users;
+
+    public PortConnections Connections { get; } = new();
 
     public void ListenOnLoopback(int port, string setting)
     {
@@ -48,11 +50,12 @@ internal sealed class SocketListener(IConnectionHandler handler, ILogger logger)
         Start();
     }
 
-    /// <summary>Takes no new connection, and lets the others end. It stops those that remain at the limit.</summary>
+    /// <summary>Takes no new connection, and stops the spare ones. It stops the others at the limit.</summary>
     public async Task DrainAsync(CancellationToken limit)
     {
         _listener?.Dispose();
-        using (limit.Register(_stop.Cancel))
+        Connections.Drain();
+        using (limit.Register(Connections.StopAll))
         {
             await (Volatile.Read(ref _users) == 0 ? Task.CompletedTask : _unused.Task);
         }
@@ -61,8 +64,7 @@ internal sealed class SocketListener(IConnectionHandler handler, ILogger logger)
     public void Dispose()
     {
         _listener?.Dispose();
-        _stop.Cancel();
-        _stop.Dispose();
+        Connections.StopAll();
     }
 
     private void Bind(EndPoint address, string setting)
@@ -82,18 +84,19 @@ internal sealed class SocketListener(IConnectionHandler handler, ILogger logger)
     {
         _listener!.Listen();
         _users = 1;
-        _ = AcceptAsync(_listener, _stop.Token);
+        _ = AcceptAsync(_listener);
     }
 
-    private async Task AcceptAsync(Socket listener, CancellationToken stop)
+    private async Task AcceptAsync(Socket listener)
     {
         while (true)
         {
             try
             {
                 Socket socket = await listener.AcceptAsync(CancellationToken.None);
-                bool isTooMany = Interlocked.Increment(ref _users) > SidecarLimits.Connections + 1;
-                _ = Task.Run(() => ServeAsync(socket, isTooMany, stop), CancellationToken.None);
+                Interlocked.Increment(ref _users);
+                PortConnections.Connection? connection = Connections.TryAdd();
+                _ = Task.Run(() => ServeAsync(socket, connection), CancellationToken.None);
             }
             catch (Exception e) when (e is ObjectDisposedException
                 or SocketException { SocketErrorCode: SocketError.OperationAborted })
@@ -109,7 +112,7 @@ internal sealed class SocketListener(IConnectionHandler handler, ILogger logger)
         }
     }
 
-    private async Task ServeAsync(Socket socket, bool isTooMany, CancellationToken stop)
+    private async Task ServeAsync(Socket socket, PortConnections.Connection? connection)
     {
         try
         {
@@ -120,7 +123,7 @@ internal sealed class SocketListener(IConnectionHandler handler, ILogger logger)
                 socket.NoDelay = true;
             }
 
-            await (isTooMany ? RefuseAsync(stream) : handler.ServeAsync(stream, stop));
+            await (connection is null ? RefuseAsync(stream) : handler.ServeAsync(stream, connection));
             socket.Shutdown(SocketShutdown.Both); // closing with a read under way would reset the connection
         }
         catch (Exception e) when (e is IOException or SocketException or OperationCanceledException)
@@ -133,6 +136,7 @@ internal sealed class SocketListener(IConnectionHandler handler, ILogger logger)
         }
         finally
         {
+            connection?.Dispose();
             Release();
         }
     }

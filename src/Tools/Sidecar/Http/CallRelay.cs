@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Ccr.Client;
 using Ccr.Http;
 using Microsoft.AspNetCore.Http;
@@ -8,20 +7,22 @@ namespace Ccr.Sidecar;
 /// <summary>Sends the program's request for /SERVICE/PATH to that service, in the transaction of its token.</summary>
 internal sealed class CallRelay(IReadOnlyDictionary<string, string> services, OpenAttempts attempts) : IDisposable
 {
+    private readonly CallLocations _locations = new(services);
     private readonly Dictionary<string, Service> _services = services.ToDictionary(
         one => one.Key,
         one => new Service(
-            one.Key, one.Value.TrimEnd('/'),
-            new(new CcrActionHandler(one.Key) { InnerHandler = HttpMessages.NewHandler() })),
+            one.Key, one.Value.TrimEnd('/'), new(new CcrActionHandler(one.Key) { InnerHandler = new OnceHandler() })),
         StringComparer.OrdinalIgnoreCase);
 
     public async Task RelayAsync(HttpContext http)
     {
-        if (attempts.Find(http.Request.Headers[HttpMessages.TokenHeader]) is not { } attempt)
+        string? token = http.Request.Headers[HttpMessages.TokenHeader];
+        if (attempts.Find(token) is not { } attempt)
         {
             await HttpMessages.RespondAsync(
                 http, StatusCodes.Status403Forbidden,
-                $"A call needs the token of an open transaction, in the header {HttpMessages.TokenHeader}.");
+                attempts.WhyEnded(token)
+                ?? $"A call needs the token of an open transaction, in the header {HttpMessages.TokenHeader}.");
             return;
         }
 
@@ -33,7 +34,8 @@ internal sealed class CallRelay(IReadOnlyDictionary<string, string> services, Op
         catch (Exception e)
         {
             // A 4xx would look like the service's own rejection, after which a program may commit.
-            await HttpMessages.RespondAsync(http, StatusCodes.Status502BadGateway, e.Message);
+            await HttpMessages.RespondAsync(
+                http, StatusCodes.Status502BadGateway, attempt.HasTimedOut ? Attempt.TimedOut : e.Message);
             return;
         }
 
@@ -57,39 +59,24 @@ internal sealed class CallRelay(IReadOnlyDictionary<string, string> services, Op
         using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted);
         CancellationToken undone =
             (TransactionContext.Current as TransactionContext.Root)?.Action.State.Undone ?? default;
-
-        // A service's rollback can overtake its error response, which the program should still get.
-        using CancellationTokenRegistration closing = attempt.Closing.Register(
-            () => stop.CancelAfter(undone.IsCancellationRequested ? ClientLimits.AnswerPatience : TimeSpan.Zero));
+        using CancellationTokenRegistration closing = attempt.Closing.Register(() =>
+        {
+            if (undone.IsCancellationRequested && !attempt.HasTimedOut)
+            {
+                FailureRace.WaitForResponse(stop);
+            }
+            else
+            {
+                stop.CancelAfter(TimeSpan.Zero);
+            }
+        });
         try
         {
-            (Service service, Uri address) = TargetOf(http.Request);
-            byte[] body = await HttpMessages.ReadBodyAsync(http, stop.Token);
-
-            // The program's HTTP client may repeat a request by itself, and nothing marks the copy.
-            if (!HttpMessages.IsRead(http.Request) && !attempt.TryAddRequest(
-                $"{http.Request.Method} {address} {Convert.ToHexString(SHA256.HashData(body))} "
-                + http.Request.Headers["Idempotency-Key"]))
-            {
-                throw new InvalidOperationException(
-                    $"The same request was sent to {service.Name} twice. If that is meant, give each an "
-                    + "Idempotency-Key.");
-            }
-
-            using HttpRequestMessage request =
-                HttpMessages.RequestOf(http.Request, address, new ByteArrayContent(body));
-            HttpResponseMessage response = await HttpMessages.SendAsync(service.Client, request, stop.Token);
-            if ((int)response.StatusCode >= StatusCodes.Status400BadRequest)
-            {
-                attempt.LastError = HttpMessages.ErrorOf(response, $"The service {service.Name}");
-            }
-
-            // The response can overtake the managers' reason, which decides whether the first caller retries.
+            HttpResponseMessage response = await SendAsync(http, attempt, stop.Token);
             if ((int)response.StatusCode >= StatusCodes.Status500InternalServerError
                 && TransactionContext.Request?.Branch is { } branch)
             {
-                await Task.Delay(ClientLimits.AnswerPatience, branch.Stopped)
-                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await FailureRace.WaitForReasonAsync(branch); // it decides whether the first caller retries
             }
 
             return response;
@@ -97,13 +84,53 @@ internal sealed class CallRelay(IReadOnlyDictionary<string, string> services, Op
         catch (OperationCanceledException e) when (stop.IsCancellationRequested)
         {
             throw attempt.Fail(new InvalidOperationException(
-                "The transaction has ended during a call, or the program has not waited for the response.", e));
+                attempt.Stopped.IsCancellationRequested
+                    ? attempt.WhyClosed
+                    : "The program has not waited for the response to a call.",
+                e));
         }
         catch (Exception e)
         {
             attempt.Fail(e);
             throw;
         }
+    }
+
+    private async Task<HttpResponseMessage> SendAsync(HttpContext http, Attempt attempt, CancellationToken stop)
+    {
+        (Service service, Uri address) = TargetOf(http.Request);
+        using HeldBody body = await HttpMessages.ReadBodyAsync(http, stop);
+        string? fingerprint =
+            HttpMessages.IsRead(http.Request) ? null : CallFingerprint.Of(http.Request, address, body);
+        if (fingerprint is not null && !attempt.TryAddRequest(fingerprint))
+        {
+            throw new InvalidOperationException(
+                $"The same request was sent to {service.Name} twice. If that is meant, give each an Idempotency-Key.");
+        }
+
+        using HttpRequestMessage request = HttpMessages.RequestOf(http.Request, address, body);
+        HttpResponseMessage response = await HttpMessages.SendAsync(service.Client, request, stop);
+        try
+        {
+            _locations.Rewrite(http.Request, service.Name, address, response);
+        }
+        catch
+        {
+            response.Dispose();
+            throw;
+        }
+
+        if (fingerprint is not null
+            && response.Headers.NonValidated.TryGetValues(HttpMessages.UndoneHeader, out var by)
+            && service.Name.Equals(Uri.UnescapeDataString($"{by}"), StringComparison.OrdinalIgnoreCase))
+        {
+            attempt.RemoveRequest(fingerprint);
+        }
+
+        attempt.LastError = (int)response.StatusCode >= StatusCodes.Status400BadRequest
+            ? HttpMessages.ErrorOf(response, $"The service {service.Name}")
+            : null;
+        return response;
     }
 
     private (Service Service, Uri Address) TargetOf(HttpRequest request)
@@ -113,10 +140,10 @@ internal sealed class CallRelay(IReadOnlyDictionary<string, string> services, Op
             throw new NotSupportedException(why);
         }
 
-        string target = ServingRelay.TargetOf(request);
+        string target = RequestTarget.Of(request);
         int end = target.IndexOfAny(['/', '?'], 1) is >= 0 and int found ? found : target.Length;
         return _services.GetValueOrDefault(target[1..end]) is { } service
-            ? (service, ServingRelay.AddressOf(service.Address, target[end..]))
+            ? (service, RequestTarget.At(service.Address, target[end..]))
             : throw new ArgumentException(
                 $"The path of a call must begin with a name in Ccr:Services ({string.Join(", ", _services.Keys)}).");
     }

@@ -1,86 +1,85 @@
-using System.Buffers;
-using System.Collections.Frozen;
+using System.Net;
 using System.Net.Http.Headers;
-using System.Text;
+using Ccr.Client;
+using Ccr.Http;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Primitives;
 
 namespace Ccr.Sidecar;
 
-/// <summary>Copies requests and responses between Kestrel and HttpClient.</summary>
+/// <summary>Copies the requests and responses of a transaction between Kestrel and HttpClient.</summary>
 internal static class HttpMessages
 {
-    public const string TokenHeader = Ccr.Http.LostTransaction.TokenHeader;
-
-    private static readonly Task<byte[]> NoBody = Task.FromResult<byte[]>([]);
-
-    private static readonly FrozenSet<string> OfOneHop = FrozenSet.Create(
-        StringComparer.OrdinalIgnoreCase,
-        "Connection", "Expect", "Host", "HTTP2-Settings", "Keep-Alive", "Proxy-Connection", "TE", "Trailer",
-        "Transfer-Encoding", "Upgrade");
-
-    /// <summary>A handler that adds nothing to a request, and follows nothing in a response.</summary>
-    public static SocketsHttpHandler NewHandler() => new()
-    {
-        AllowAutoRedirect = false,
-        UseCookies = false,
-        UseProxy = false,
-        ActivityHeadersPropagator = null,
-        RequestHeaderEncodingSelector = static (_, _) => Encoding.Latin1,
-        ResponseHeaderEncodingSelector = static (_, _) => Encoding.Latin1,
-
-        // A request fails if the server closes its idle connection at that moment. Gunicorn does so after 2 s.
-        PooledConnectionIdleTimeout = TimeSpan.FromMilliseconds(500),
-    };
-
-    public static bool IsRead(HttpRequest request) =>
-        HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method);
-
-    /// <summary>Returns why the sidecar cannot relay this request, or null.</summary>
-    public static string? WhyUnsupported(HttpRequest request) =>
-        request.ContentType?.StartsWith("application/grpc", StringComparison.OrdinalIgnoreCase) == true
-            ? "The sidecar does not support gRPC."
-        : request.Headers.Upgrade is [not "h2c", ..] || HttpMethods.IsConnect(request.Method)
-            ? "The sidecar does not support WebSockets and other upgrades."
-        : null;
-
-    public static bool HasBody(HttpContext http) =>
-        http.Features.Get<IHttpRequestBodyDetectionFeature>() is not { CanHaveBody: false };
-
-    /// <exception cref="InvalidOperationException">The body is too large.</exception>
-    public static Task<byte[]> ReadBodyAsync(HttpContext http, CancellationToken cancellation) =>
-        http.Request.ContentLength > SidecarLimits.BodyBytes ? throw TooLarge()
-        : HasBody(http) ? ReadAsync(http.Request.Body, cancellation)
-        : NoBody;
+    public const string TokenHeader = LostTransaction.TokenHeader;
 
     /// <summary>
-    /// The request always has content. HttpClient repeats a request without content if its connection closes before the
-    /// response, although the server may have executed it.
+    /// The response header by which a service's sidecar reports that it has undone the request. Its value is the
+    /// service's name, because a .NET service may copy the headers of a further one.
     /// </summary>
-    public static HttpRequestMessage RequestOf(HttpRequest from, Uri to, HttpContent content)
+    public const string UndoneHeader = "ccr-undone";
+
+    public const string NoGrpc = "The sidecar does not support gRPC in a transaction.";
+
+    public static bool IsRead(HttpRequest request) => OutsideRequests.IsRead(request.Method);
+
+    /// <summary>Other offers of an upgrade, such as h2c and TLS, are ignored (RFC 9110, 7.8).</summary>
+    public static bool IsWebSocket(HttpRequest request) =>
+        request.HttpContext.Features.Get<IHttpExtendedConnectFeature>() is { IsExtendedConnect: true }
+        || "websocket".Equals(request.Headers.Upgrade, StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Returns why this request cannot be part of a transaction, or null.</summary>
+    public static string? WhyUnsupported(HttpRequest request) =>
+        request.ContentType?.StartsWith("application/grpc", StringComparison.OrdinalIgnoreCase) == true
+            ? NoGrpc
+        : IsWebSocket(request) || HttpMethods.IsConnect(request.Method)
+            ? "The sidecar does not support an upgrade to a WebSocket or a tunnel in a transaction."
+        : null;
+
+    /// <summary>False for the headers of one hop, and for those of Ccr.</summary>
+    /// <param name="header">The header's name.</param>
+    /// <param name="connection">The message's header Connection.</param>
+    public static bool IsPassed(string header, string? connection) =>
+        !HopHeaders.Contains(header, connection) && !header.StartsWith("ccr-", StringComparison.OrdinalIgnoreCase)
+        && !header.StartsWith("ccr_", StringComparison.OrdinalIgnoreCase); // CGI and WSGI make these two the same
+
+    /// <exception cref="InvalidOperationException">The body is above its limit or the budget.</exception>
+    public static Task<HeldBody> ReadBodyAsync(HttpContext http, CancellationToken cancellation) => HeldBody.ReadAsync(
+        http.Request.Body,
+        http.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: false }
+            ? 0
+            : http.Request.ContentLength,
+        MemoryBudget.OfProcess, cancellation);
+
+    /// <summary>The request has the header Host of its new address.</summary>
+    public static HttpRequestMessage RequestOf(HttpRequest from, Uri to, HeldBody body)
     {
-        HttpRequestMessage request = new(HttpMethod.Parse(from.Method), to) { Content = content };
+        HttpRequestMessage request = new(HttpMethod.Parse(from.Method), to) { Content = body };
+        string? connection = from.Headers.Connection;
         foreach ((string name, StringValues values) in from.Headers)
         {
-            _ = IsPassed(name) && (request.Headers.TryAddWithoutValidation(name, (IEnumerable<string?>)values)
-                || content.Headers.TryAddWithoutValidation(name, (IEnumerable<string?>)values));
+            _ = IsPassed(name, connection) && !name.Equals("Host", StringComparison.OrdinalIgnoreCase)
+                && (request.Headers.TryAddWithoutValidation(name, (IEnumerable<string?>)values)
+                    || body.Headers.TryAddWithoutValidation(name, (IEnumerable<string?>)values));
         }
 
         return request;
     }
 
-    /// <summary>Sends a request, and reads its whole response.</summary>
+    /// <summary>Sends a request, frees its body, and reads its whole response.</summary>
     public static async Task<HttpResponseMessage> SendAsync(
         HttpMessageInvoker client, HttpRequestMessage request, CancellationToken cancellation)
     {
         HttpResponseMessage response = await client.SendAsync(request, cancellation);
         try
         {
-            // LoadIntoBufferAsync would report the limit as a lost response, which is retried.
+            request.Content?.Dispose();
             using HttpContent sent = response.Content;
-            response.Content =
-                new ByteArrayContent(await ReadAsync(await sent.ReadAsStreamAsync(cancellation), cancellation));
+            long? length = !HasBody(request.Method.Method, response) ? 0
+                : response.Headers.TransferEncodingChunked == true ? null
+                : sent.Headers.ContentLength;
+            response.Content = await HeldBody.ReadAsync(
+                await sent.ReadAsStreamAsync(cancellation), length, MemoryBudget.OfProcess, cancellation);
             foreach ((string name, HeaderStringValues values) in sent.Headers.NonValidated)
             {
                 response.Content.Headers.TryAddWithoutValidation(name, values);
@@ -95,19 +94,38 @@ internal static class HttpMessages
         }
     }
 
+    public static bool HasBody(string method, HttpResponseMessage response) =>
+        (int)response.StatusCode is not (< 200 or 204 or 205 or 304) && !HttpMethods.IsHead(method);
+
+    public static void CopyHeaders(HttpResponseMessage from, HttpResponse to)
+    {
+        string? connection = from.Headers.NonValidated.TryGetValues("Connection", out var named) ? $"{named}" : null;
+        foreach ((string name, HeaderStringValues values) in
+            from.Headers.NonValidated.Concat(from.Content.Headers.NonValidated))
+        {
+            if (IsPassed(name, connection))
+            {
+                to.Headers[name] = values.Count == 1 ? values.ToString() : new StringValues([.. values]);
+            }
+        }
+
+        // RFC 9112, 6.3. Kestrel would respond with 500.
+        if (from.StatusCode is < HttpStatusCode.OK or HttpStatusCode.NoContent or HttpStatusCode.ResetContent
+            || from.Headers.NonValidated.Contains("Transfer-Encoding"))
+        {
+            to.ContentLength = null;
+        }
+    }
+
+    /// <summary>Sends a response from <see cref="SendAsync"/>.</summary>
     public static async Task RespondAsync(
         HttpContext http, HttpResponseMessage response, CancellationToken cancellation)
     {
         http.Response.StatusCode = (int)response.StatusCode;
-        CopyHeaders(response.Headers, http.Response);
-        CopyHeaders(response.Content.Headers, http.Response);
-        if (http.Response.StatusCode is not (204 or 205 or 304) && !HttpMethods.IsHead(http.Request.Method))
+        CopyHeaders(response, http.Response);
+        if (HasBody(http.Request.Method, response))
         {
-            if (response.Content.Headers.ContentLength is null)
-            {
-                await http.Response.Body.FlushAsync(cancellation); // a stream's first piece may come much later
-            }
-
+            http.Response.ContentLength = ((HeldBody)response.Content).Length;
             await response.Content.CopyToAsync(http.Response.Body, cancellation);
         }
     }
@@ -123,34 +141,4 @@ internal static class HttpMessages
 
     public static HttpRequestException ErrorOf(HttpResponseMessage response, string from) =>
         new($"{from} responded with {(int)response.StatusCode}.", null, response.StatusCode);
-
-    private static async Task<byte[]> ReadAsync(Stream from, CancellationToken cancellation)
-    {
-        using MemoryStream body = new();
-        using IMemoryOwner<byte> piece = MemoryPool<byte>.Shared.Rent(16 << 10);
-        while (await from.ReadAsync(piece.Memory, cancellation) is > 0 and int count)
-        {
-            body.Write(body.Length + count <= SidecarLimits.BodyBytes ? piece.Memory.Span[..count] : throw TooLarge());
-        }
-
-        return body.ToArray();
-    }
-
-    private static InvalidOperationException TooLarge() =>
-        new($"An HTTP body may have {SidecarLimits.BodyBytes >> 20} MiB in a transaction.");
-
-    private static bool IsPassed(string header) =>
-        !OfOneHop.Contains(header) && !header.StartsWith("ccr-", StringComparison.OrdinalIgnoreCase)
-        && !header.StartsWith("ccr_", StringComparison.OrdinalIgnoreCase); // CGI and WSGI make these two the same
-
-    private static void CopyHeaders(HttpHeaders from, HttpResponse to)
-    {
-        foreach ((string name, HeaderStringValues values) in from.NonValidated)
-        {
-            if (IsPassed(name))
-            {
-                to.Headers[name] = values.Count == 1 ? values.ToString() : new StringValues([.. values]);
-            }
-        }
-    }
 }

@@ -1,34 +1,47 @@
-using System.IO.Pipelines;
-using System.Net;
-using System.Text.RegularExpressions;
+using System.Runtime.ExceptionServices;
+using System.Transactions;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Http.Extensions;
-using Microsoft.AspNetCore.Http.Features;
 
 namespace Ccr.Sidecar;
 
 /// <summary>
-/// Passes the service's requests to the program. A request in a transaction gets a token, which ends with its response.
+/// Passes a request in a transaction to the service's program. It gets a token, which ends with its response.
 /// </summary>
-internal sealed partial class ServingRelay(CcrRuntime ccr, OpenAttempts attempts, Uri program) : IDisposable
+internal sealed class ServingRelay(CcrRuntime ccr, OpenAttempts attempts, ProgramAddress program) : IDisposable
 {
-    private static readonly UriCreationOptions Unchanged =
-        new() { DangerousDisablePathAndQueryCanonicalization = true };
+    private readonly HttpMessageInvoker _client = new(new OnceHandler());
 
-    private readonly HttpMessageInvoker _client = new(HttpMessages.NewHandler());
-    private readonly string _program = program.AbsoluteUri.TrimEnd('/');
+    /// <summary>Returns true if the request's work is to stay, and false if it is to be undone.</summary>
+    /// <exception cref="Exception">The transaction must roll back.</exception>
+    public static bool Judge(HttpResponseMessage response, Attempt attempt, bool isRead)
+    {
+        int status = (int)response.StatusCode;
+        if (status >= StatusCodes.Status500InternalServerError)
+        {
+            throw attempt.Cause ?? HttpMessages.ErrorOf(response, "The program");
+        }
 
-    /// <summary>The path and the query as they were sent, if that is safe to append to another address.</summary>
-    public static string TargetOf(HttpRequest request) =>
-        request.HttpContext.Features.Get<IHttpRequestFeature>()?.RawTarget is ['/', ..] raw
-        && !DotSegment().IsMatch(raw)
-            ? raw
-            : request.GetEncodedPathAndQuery() is ['/', ..] resolved ? resolved : "/";
+        attempt.ThrowIfFailed();
 
-    public static Uri AddressOf(string root, string target) =>
-        new(target is ['/', ..] ? root + target : $"{root}/{target}", in Unchanged);
+        // After these two redirects, the caller sends the same write again (RFC 9110, 15.4.8).
+        if (status >= StatusCodes.Status400BadRequest || (status is 307 or 308 && !isRead))
+        {
+            return false;
+        }
+
+        attempt.ThrowUnlessComplete();
+        if (!attempt.IsUsed && !isRead && !response.Headers.Contains(HttpMessages.TokenHeader))
+        {
+            throw new CcrRefusedException(new Refusal(
+                RefusalCode.EffectOutside,
+                "The service's handler has not used its token, and may have committed on its own. Check its data. A "
+                + $"handler that writes nothing must return the header {HttpMessages.TokenHeader}."));
+        }
+
+        return true;
+    }
 
     public async Task RelayAsync(HttpContext http)
     {
@@ -38,13 +51,11 @@ internal sealed partial class ServingRelay(CcrRuntime ccr, OpenAttempts attempts
             return;
         }
 
-        bool joins = TransactionContext.Request is not null;
-
         // A rollback cancels RequestAborted. Without a response, the caller would retry whatever the reason.
         try
         {
-            using HttpResponseMessage response = joins ? await JoinAsync(http) : await PassAsync(http);
-            await HttpMessages.RespondAsync(http, response, joins ? CancellationToken.None : http.RequestAborted);
+            using HttpResponseMessage response = await JoinAsync(http);
+            await HttpMessages.RespondAsync(http, response, CancellationToken.None);
         }
         catch (Exception e) when (!http.Response.HasStarted)
         {
@@ -52,11 +63,9 @@ internal sealed partial class ServingRelay(CcrRuntime ccr, OpenAttempts attempts
             await HttpMessages.RespondAsync(
                 http,
                 IsLoss(e) ? StatusCodes.Status502BadGateway : StatusCodes.Status500InternalServerError,
-                TransientErrors.MessageOf(e));
-        }
-        catch (Exception e) when (!joins && (IsLoss(e) || e is OperationCanceledException))
-        {
-            http.Abort(); // the part that was sent must not look complete
+                e is OperationCanceledException or TransactionAbortedException { InnerException: null }
+                    ? Attempt.RolledBackAtCaller
+                    : TransientErrors.MessageOf(e));
         }
     }
 
@@ -64,19 +73,13 @@ internal sealed partial class ServingRelay(CcrRuntime ccr, OpenAttempts attempts
 
     private static bool IsLoss(Exception error) => error is HttpRequestException or IOException;
 
-    [GeneratedRegex(@"^[^?]*/(\.|%2[eE]){1,2}([/?]|$)")]
-    private static partial Regex DotSegment();
-
-    private Task<HttpResponseMessage> PassAsync(HttpContext http) => _client.SendAsync(
-        RequestOf(
-            http, HttpMessages.HasBody(http) ? new PassedBody(http.Request.BodyReader) : new ByteArrayContent([])),
-        http.RequestAborted);
-
     private async Task<HttpResponseMessage> JoinAsync(HttpContext http)
     {
-        using HttpRequestMessage request =
-            RequestOf(http, new ByteArrayContent(await HttpMessages.ReadBodyAsync(http, http.RequestAborted)));
+        using HttpRequestMessage request = HttpMessages.RequestOf(
+            http.Request, program.Of(http.Request), await HttpMessages.ReadBodyAsync(http, http.RequestAborted));
+        program.Direct(request, http);
         HttpResponseMessage? response = null;
+        Exception? reason = null;
         try
         {
             // An error that leaves the outer call fails the whole transaction. A 4xx undoes only this request.
@@ -89,7 +92,8 @@ internal sealed partial class ServingRelay(CcrRuntime ccr, OpenAttempts attempts
                     }
                     catch (RequestRejectedException)
                     {
-                        // The caller decides.
+                        http.Response.Headers[HttpMessages.UndoneHeader] =
+                            Uri.EscapeDataString(ccr.Setup.Settings.ServeAs!);
                     }
                 },
                 http.RequestAborted);
@@ -98,6 +102,11 @@ internal sealed partial class ServingRelay(CcrRuntime ccr, OpenAttempts attempts
         {
             // The program's own response says more than the error.
         }
+        catch (Exception e)
+        {
+            response?.Dispose();
+            ExceptionDispatchInfo.Throw(reason ?? e);
+        }
 
         return response!;
 
@@ -105,20 +114,30 @@ internal sealed partial class ServingRelay(CcrRuntime ccr, OpenAttempts attempts
         {
             try
             {
-                (Attempt attempt, response) =
-                    await attempts.RunAsync(one => SendAsync(request, one, cancellation), cancellation);
-                Judge(response, attempt, HttpMessages.IsRead(http.Request));
+                // The response holds memory of the budget, also if the attempt's end fails.
+                (Attempt attempt, _) = await attempts.RunAsync(
+                    async one => response = await SendAsync(request, one, cancellation), cancellation);
+                if (!Judge(response!, attempt, HttpMessages.IsRead(http.Request)))
+                {
+                    throw Savepoint.Of(UnitOfWork.Current!)?.Obstacle is null
+                        ? new RequestRejectedException()
+                        : new InvalidOperationException($"The program responded with {(int)response!.StatusCode} after "
+                            + "a further call, which cannot be undone alone.");
+                }
             }
             catch (Exception e) when (e is not (RequestRejectedException or OperationCanceledException))
             {
                 // The first reason counts. After a further call, the savepoint reports only that it cannot be undone.
-                RefusalCode code = TransientErrors.IsConflict(e) ? RefusalCode.Deadlock : RefusalCode.Resource;
-                TransactionContext.Entered!.ForbidCommit(
-                    new(code, $"A request to {ccr.Setup.Settings.ServeAs} failed: {TransientErrors.MessageOf(e)}"), e);
+                TransactionContext.Entered!.ForbidCommit(RefusalOf(e), reason = e);
                 throw;
             }
         }
     }
+
+    private Refusal RefusalOf(Exception error) =>
+        error is CcrRefusedException { Refusal: { Code: RefusalCode.EffectOutside } outside } ? outside : new(
+            TransientErrors.IsConflict(error) ? RefusalCode.Deadlock : RefusalCode.Resource,
+            $"A request to {ccr.Setup.Settings.ServeAs} failed: {TransientErrors.MessageOf(error)}");
 
     private async Task<HttpResponseMessage> SendAsync(
         HttpRequestMessage request, Attempt attempt, CancellationToken cancellation)
@@ -136,60 +155,5 @@ internal sealed partial class ServingRelay(CcrRuntime ccr, OpenAttempts attempts
         }
     }
 
-    /// <summary>Throws unless the request's work is to stay.</summary>
-    private static void Judge(HttpResponseMessage response, Attempt attempt, bool isRead)
-    {
-        if ((int)response.StatusCode >= StatusCodes.Status500InternalServerError)
-        {
-            throw attempt.Cause ?? HttpMessages.ErrorOf(response, "The program");
-        }
-
-        attempt.ThrowIfFailed();
-        if ((int)response.StatusCode >= StatusCodes.Status400BadRequest)
-        {
-            throw new RequestRejectedException();
-        }
-
-        attempt.ThrowUnlessComplete();
-        if (!attempt.IsUsed && !isRead && !response.Headers.Contains(HttpMessages.TokenHeader))
-        {
-            Refusal why = new(RefusalCode.EffectOutside,
-                "The service's handler has not used its token, and may have committed on its own. Check its data. A "
-                + $"handler that writes nothing must return the header {HttpMessages.TokenHeader}.");
-            TransactionContext.Entered!.ForbidCommit(why);
-            throw new CcrRefusedException(why);
-        }
-    }
-
-    private HttpRequestMessage RequestOf(HttpContext http, HttpContent content)
-    {
-        HttpRequestMessage request =
-            HttpMessages.RequestOf(http.Request, AddressOf(_program, TargetOf(http.Request)), content);
-        _ = http.Request.Host.HasValue && request.Headers.TryAddWithoutValidation("Host", http.Request.Host.Value);
-        if (http.Connection.RemoteIpAddress is { } caller)
-        {
-            request.Headers.TryAddWithoutValidation("X-Forwarded-For", caller.ToString());
-        }
-
-        return request;
-    }
-
     private sealed class RequestRejectedException : Exception;
-
-    /// <summary>Sends each piece of a body at once. StreamContent would leave it in HttpClient's buffer.</summary>
-    private sealed class PassedBody(PipeReader body) : HttpContent
-    {
-        protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) =>
-            SerializeToStreamAsync(stream, context, CancellationToken.None);
-
-        protected override Task SerializeToStreamAsync(
-            Stream stream, TransportContext? context, CancellationToken cancellationToken) =>
-            body.CopyToAsync(PipeWriter.Create(stream), cancellationToken);
-
-        protected override bool TryComputeLength(out long length)
-        {
-            length = 0;
-            return false;
-        }
-    }
 }

@@ -14,12 +14,13 @@ internal sealed class DriverPort(CcrRuntime ccr, OpenAttempts attempts) : IConne
         "53300", $"The sidecar has {SidecarLimits.Connections} connections, which is the limit. Close each connection "
         + "in its transaction.").Take();
 
-    public async Task ServeAsync(Stream stream, CancellationToken stop)
+    public async Task ServeAsync(Stream stream, PortConnections.Connection connection)
     {
+        CancellationToken stop = connection.Stop;
         Wire program = new(stream);
         MessageBuffer? last = await ReadStartupAsync(program, stop) switch
         {
-            StartupMessage.Login login => await ServeAsync(program, login, stop),
+            StartupMessage.Login login => await ServeAsync(program, login, connection),
             StartupMessage.Cancel cancel => await CancelAsync(cancel.Key),
             StartupMessage.Invalid invalid => Fatal("08P01", invalid.Problem),
             _ => null,
@@ -72,8 +73,10 @@ internal sealed class DriverPort(CcrRuntime ccr, OpenAttempts attempts) : IConne
     }
 
     /// <summary>Returns the error of a connection that has got no session.</summary>
-    private async Task<MessageBuffer?> ServeAsync(Wire program, StartupMessage.Login login, CancellationToken stop)
+    private async Task<MessageBuffer?> ServeAsync(
+        Wire program, StartupMessage.Login login, PortConnections.Connection connection)
     {
+        CancellationToken stop = connection.Stop;
         if (login.MinorVersion > 0 || login.Extensions.Count > 0)
         {
             MessageBuffer offer = new();
@@ -84,7 +87,7 @@ internal sealed class DriverPort(CcrRuntime ccr, OpenAttempts attempts) : IConne
 
         if (attempts.Find(login.User) is not { } attempt)
         {
-            return Fatal("28000", $"The user name must be a token. {Attempt.NotOpen}");
+            return Fatal("28000", attempts.WhyEnded(login.User) ?? $"The user name must be a token. {Attempt.NotOpen}");
         }
 
         // Without a name, drivers send the user name.
@@ -102,6 +105,7 @@ internal sealed class DriverPort(CcrRuntime ccr, OpenAttempts attempts) : IConne
         SessionRelay? relay = null;
         try
         {
+            using PortConnections.Connection.Holding held = connection.Hold();
             await attempt.UseAsync(known.Name, async () =>
             {
                 try

@@ -153,7 +153,8 @@ public sealed class RaceTests(Chain chain, ITestOutputHelper output) : ChainTest
 
         Ending ending = await Shop.RunAsync(work => work.CallAsync("billing/charge"), retries: 0, timeoutMs: 1_500);
 
-        ending.AssertFailed();
+        ending.AssertFailed("timeoutMs");
+        Assert.True(ending.Thrown!.Message.Contains("timeoutMs", StringComparison.Ordinal), ending.Thrown.Message);
         Assert.Equal("0", await Billing.CounterAsync());
         Assert.Single(Billing.Requests);
     }

@@ -103,7 +103,7 @@ public sealed class ResponseTests(Chain chain, ITestOutputHelper output) : Chain
             http.Response.StatusCode = 402;
         };
 
-        (await OrderAsync(Shop, work => work.SendAsync("POST", "billing/charge"))).AssertFailed();
+        (await OrderAsync(Shop, work => work.SendAsync("POST", "billing/charge"))).AssertFailed("a further call");
 
         await AssertRowsAsync(Shop, "", "");
         Assert.Equal(("POST /parcel", ""), (Assert.Single(Depot.Requests), await Depot.RowsAsync()));
