@@ -107,6 +107,7 @@ internal sealed partial class Detection(SeededTree tree, int seeds, int limitSec
             "--jobs", fault is null ? "2" : "1", "--until-failure", "--plan", fault?.Plan ?? "",
         ],
         Detector.Artemis => [Program("Ccr.Artemis.Tests"), "Ccr.Artemis.Tests.ServerTests"],
+        Detector.Judge => [Program("Ccr.Sidecar.Tests"), "Ccr.Sidecar.Tests.Services.JudgeTests"],
         Detector.Core => [Program("Ccr.Core.Tests"), "Ccr.AtomicActions.Tests."],
         Detector.Files => [Program("Ccr.Storage.Tests"), "Ccr.Resources.Files.Tests."],
         _ => [Program("Ccr.Storage.Tests"), ".Damage."],

@@ -50,4 +50,7 @@ internal enum Detector
 
     /// <summary>The tests in Storage/Files.</summary>
     Files,
+
+    /// <summary>The tests of how a sidecar judges its program's response.</summary>
+    Judge,
 }

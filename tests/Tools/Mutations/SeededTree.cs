@@ -19,6 +19,7 @@ internal sealed class SeededTree(string repository, string root)
         "tests/Suites/Artemis", "tests/Programs/HostingWorker", "tests/Programs/Ledgers", "demo/Program", "deploy",
         "src", "asn1", "eng", "demo/Processes", "tests/Libraries", "tests/Suites/Core", "tests/Suites/Storage",
         "tests/Programs/FuzzTargets", "tests/Tools/Simulation", "tests/Tools/ApplicationSimulation",
+        "tests/Suites/Sidecar", "demo/Languages",
     ];
 
     private static readonly string[] Files =
@@ -112,6 +113,7 @@ internal sealed class SeededTree(string repository, string root)
             Detector.Application or Detector.Services =>
                 "tests/Tools/ApplicationSimulation/Ccr.ApplicationSimulation.csproj",
             Detector.Artemis => "tests/Suites/Artemis/Ccr.Artemis.Tests.csproj",
+            Detector.Judge => "tests/Suites/Sidecar/Ccr.Sidecar.Tests.csproj",
             Detector.Core => "tests/Suites/Core/Ccr.Core.Tests.csproj",
             _ => "tests/Suites/Storage/Ccr.Storage.Tests.csproj",
         });

@@ -1,0 +1,1 @@
+return await InProcessRunner.RunAsync(args[0]);
