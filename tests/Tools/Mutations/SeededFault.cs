@@ -53,4 +53,10 @@ internal enum Detector
 
     /// <summary>The tests of Runtime/Standbys for the waits that few seeds need, with a real server.</summary>
     Standbys,
+
+    /// <summary>The tests of how a sidecar judges its program's response.</summary>
+    Judge,
+
+    /// <summary>The tests of the sidecar's sessions, with a model and with a real server.</summary>
+    Sessions,
 }

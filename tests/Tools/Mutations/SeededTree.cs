@@ -19,6 +19,7 @@ internal sealed class SeededTree(string repository, string root)
         "tests/Suites/Artemis", "tests/Suites/Runtime", "tests/Programs", "samples", "demo/Program", "deploy",
         "src", "asn1", "eng", "demo/Processes", "tests/Libraries", "tests/Suites/Core", "tests/Suites/Storage",
         "tests/Tools/Simulation", "tests/Tools/ApplicationSimulation",
+        "tests/Suites/Sidecar", "demo/Languages",
     ];
 
     private static readonly string[] Files =
@@ -113,6 +114,7 @@ internal sealed class SeededTree(string repository, string root)
                 "tests/Tools/ApplicationSimulation/Ccr.ApplicationSimulation.csproj",
             Detector.Artemis => "tests/Suites/Artemis/Ccr.Artemis.Tests.csproj",
             Detector.Standbys => "tests/Suites/Runtime/Ccr.Runtime.Tests.csproj",
+            Detector.Judge or Detector.Sessions => "tests/Suites/Sidecar/Ccr.Sidecar.Tests.csproj",
             Detector.Core => "tests/Suites/Core/Ccr.Core.Tests.csproj",
             _ => "tests/Suites/Storage/Ccr.Storage.Tests.csproj",
         });
