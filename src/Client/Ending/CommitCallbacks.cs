@@ -31,6 +31,11 @@ internal sealed class CommitCallbacks(CcrClient client, AtomicActionId action)
     /// <summary>True if the commit has returned without the confirmation of its services.</summary>
     public bool MayHaveUnconfirmed { get; set; }
 
+    /// <summary>
+    /// The callbacks will not run. It gets null after a rollback, and else why the outcome is in doubt.
+    /// </summary>
+    public event Action<string?>? Dropped;
+
     public static Func<Task> Of(Action callback)
     {
         ArgumentNullException.ThrowIfNull(callback);
@@ -145,8 +150,12 @@ internal sealed class CommitCallbacks(CcrClient client, AtomicActionId action)
             client.Lines.CallbacksSkipped(action, why);
         }
 
+        Dropped?.Invoke(why);
         return Task.CompletedTask;
     }
+
+    /// <summary>Drops the callbacks of a branch that has ended without a commit.</summary>
+    public void Drop(bool isRolledBack) => Dropped?.Invoke(isRolledBack ? null : "The rollback is not confirmed.");
 
     /// <summary>Runs work on the thread pool, without the caller's ambient transaction, which has ended.</summary>
     private static Task<bool> Detached(Func<Task<bool>> work)

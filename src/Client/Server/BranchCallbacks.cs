@@ -58,6 +58,8 @@ internal static class BranchCallbacks
         {
             await cancelQuery.CancelAsync().ConfigureAwait(false);
             await (isCommit ? callbacks.Skip("It has heuristic damage.") : Task.CompletedTask).ConfigureAwait(false);
+            callbacks.Drop(!isCommit && Array.TrueForAll(
+                ends, end => end.Outcome is DoneOutcome.RolledBack or DoneOutcome.HandedOver));
             return;
         }
 
@@ -70,6 +72,10 @@ internal static class BranchCallbacks
         else if (completion != CompletionKind.RolledBack)
         {
             await callbacks.Skip("This service was not told the outcome.").ConfigureAwait(false);
+        }
+        else
+        {
+            callbacks.Drop(isRolledBack: true);
         }
     }
 }

@@ -153,6 +153,10 @@ internal sealed class BranchOrders(
             {
                 BranchCallbacks.Start(context, hasCommitted: true);
             }
+            else
+            {
+                context.Callbacks?.Drop(end.Outcome == DoneOutcome.RolledBack);
+            }
         }
 
         Answer(session, slot.Stage == BranchStage.Decided

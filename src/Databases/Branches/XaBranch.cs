@@ -64,7 +64,7 @@ internal sealed partial class XaBranch
 
     internal BranchMode Mode { get; }
 
-    internal IsolationLevel Level { get; }
+    internal IsolationLevel Level { get; set; }
 
     /// <summary>The server's numbers for its session and its transaction.</summary>
     internal BranchNote ServerIds { get; set; }

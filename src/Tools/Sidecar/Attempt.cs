@@ -18,7 +18,7 @@ internal sealed class Attempt(CancellationToken stopped, Func<bool>? isLate = nu
         $"{RolledBack} Its caller gets the reason, such as its timeout (timeoutMs).";
 
     public const string NotOpen =
-        "No open transaction has this token. Connect in each transaction, and do not keep the connection.";
+        "No open transaction has this token. After a transaction, leave it or close the connection.";
 
     private const string RolledBack = "The transaction was rolled back while the program worked.";
     private const string TokenPrefix = Ccr.Http.LostTransaction.TokenPrefix;
@@ -38,6 +38,12 @@ internal sealed class Attempt(CancellationToken stopped, Func<bool>? isLate = nu
     public string Token { get; } = TokenPrefix + RandomNumberGenerator.GetHexString(TokenDigits, lowercase: true);
 
     public bool IsUsed { get; private set; }
+
+    /// <summary>Null for a caller's attempt.</summary>
+    public RequestOutcome? Outcome { get; set; }
+
+    /// <summary>Why the work cannot commit, or null.</summary>
+    public Exception? Obstacle => _failure ?? _unfinished;
 
     /// <summary>Cancelled when the work has ended.</summary>
     public CancellationToken Closing => _closing.Token;
@@ -63,6 +69,9 @@ internal sealed class Attempt(CancellationToken stopped, Func<bool>? isLate = nu
     /// <summary>The reason to report if the program gives up.</summary>
     public Exception? Cause => _failure ?? LastError ?? _unfinished;
 
+    public static bool IsToken(string text) =>
+        text.Length == TokenPrefix.Length + TokenDigits && text.StartsWith(TokenPrefix, StringComparison.Ordinal);
+
     /// <summary>The transaction must roll back, whatever the program answers.</summary>
     public Exception Fail(Exception why) => Interlocked.CompareExchange(ref _failure, why, null) ?? why;
 
@@ -77,7 +86,7 @@ internal sealed class Attempt(CancellationToken stopped, Func<bool>? isLate = nu
 
     public void ThrowIfFailed() => Throw(_failure);
 
-    public void ThrowUnlessComplete() => Throw(_failure ?? _unfinished);
+    public void ThrowUnlessComplete() => Throw(Obstacle);
 
     /// <summary>Runs code in the transaction, as if the work had started it.</summary>
     /// <exception cref="InvalidOperationException">The work has ended.</exception>

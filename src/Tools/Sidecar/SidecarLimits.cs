@@ -9,6 +9,9 @@ internal static class SidecarLimits
     /// <summary>The running requests without a transaction. They leave the other connections to transactions.</summary>
     public const int PassedRequests = 900;
 
+    /// <summary>The drivers' connections with an ordinary user. They leave the others to tokens and cancels.</summary>
+    public const int PooledConnections = 900;
+
     public const int LineBytes = 4_096;
 
     /// <summary>A driver's message with SQL, which is scanned whole. Parameters and rows have no limit.</summary>
@@ -41,7 +44,7 @@ internal static class SidecarLimits
     /// <summary>The wait for the first line or message of a connection.</summary>
     public static readonly TimeSpan Handshake = TimeSpan.FromSeconds(10);
 
-    /// <summary>The wait of a second connection to one database.</summary>
+    /// <summary>The wait for another connection of the transaction that is idle.</summary>
     public static readonly TimeSpan Turn = TimeSpan.FromSeconds(5);
 
     /// <summary>The wait for a statement that still runs when the work ends.</summary>

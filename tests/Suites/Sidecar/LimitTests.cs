@@ -42,6 +42,7 @@ public sealed class LimitTests(Servers servers) : SidecarTest(servers)
         Assert.Equal("committed", (await transaction.SendAsync("commit")).State);
         using Process process = Process.GetProcessById(sidecar.Process.Id);
         Assert.InRange(process.PeakWorkingSet64, 0, 150 << 20);
+        await AssertPasswordIsCheckedAsync(sidecar);
     }
 
     [Fact]
@@ -66,6 +67,19 @@ public sealed class LimitTests(Servers servers) : SidecarTest(servers)
         await first.SendAsync([.. Frontend.Query("DO $$BEGIN RAISE NOTICE 'a'; PERFORM pg_sleep(6); END$$")], 'N');
 
         Assert.Equal(1, await transaction.ExecuteAsync("orders", "SELECT 1"));
+    }
+
+    /// <summary>An ordinary user gets the sidecar's TLS, and not its password.</summary>
+    private static async Task AssertPasswordIsCheckedAsync(SidecarProcess sidecar)
+    {
+        await using NpgsqlConnection own =
+            await ProgramTransaction.OpenAsync(sidecar.PostgreSqlPort, "accounts", "teller", "Password=secret");
+        await using NpgsqlCommand encrypted = new("SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()", own);
+        Assert.Equal(true, await encrypted.ExecuteScalarAsync());
+
+        PostgresException wrong = await Assert.ThrowsAsync<PostgresException>(
+            () => ProgramTransaction.OpenAsync(sidecar.PostgreSqlPort, "accounts", "teller", "Password=guess"));
+        Assert.Equal("28P01", wrong.SqlState);
     }
 
     private static async Task RequireTlsAsync(PostgreSqlCluster server)

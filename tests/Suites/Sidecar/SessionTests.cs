@@ -161,7 +161,7 @@ public sealed class SessionTests(Servers servers) : SidecarTest(servers)
     [InlineData("nowhere", "", "3D000")]
     [InlineData("orders", "replication\0database\0", "08P01")]
     [InlineData("orders", "no_such_setting\01\0", "42704")]
-    [InlineData("orders", "options\0-c default_transaction_isolation=serializable\0", "0A000")]
+    [InlineData("orders", "options\0-c default_transaction_read_only=on\0", "0A000")]
     public async Task A_wrong_startup_gets_its_error(string database, string more, string code)
     {
         using RawDriver driver = await RawDriver.OpenAsync(_transaction, database, more);

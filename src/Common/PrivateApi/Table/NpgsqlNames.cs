@@ -226,10 +226,11 @@ internal static class NpgsqlNames
 
     /// <summary>Not among the rows, because only the sidecar needs this, and it ships its own Npgsql.</summary>
     public static readonly LibraryUse Sidecar = new List<LibraryUse>().Guarantee(
-        "Lends a session's stream.", "The sidecar does not start.", Connector, Status, InTransaction);
+        "Lends a session's stream.", "The sidecar does not start.", Connector, Status, InTransaction, Flush);
 
     public static readonly NamedMember
         Stream = Sidecar.Field(Session, "_stream", "Stream"),
+        HeldResponses = Sidecar.Property(Session, "PendingPrependedResponses", "Int32"),
         Break = Sidecar.Method(Session, "Break", "Exception, Boolean"),
         SendCancel = Sidecar.Method(Session, "PerformPostgresCancellation", ""),
         HasSentCancel = Sidecar.Property(Session, "PostgresCancellationPerformed", "Boolean");

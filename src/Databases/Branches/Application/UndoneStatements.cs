@@ -11,6 +11,9 @@ internal sealed class UndoneStatements
     /// <summary>The start and end positions of the undone ranges, alternating and in ascending order.</summary>
     private readonly List<int> _bounds = [];
 
+    /// <summary>The savepoints that exist now, the oldest first.</summary>
+    public IEnumerable<string> Open => _savepoints.Select(static one => one.Name);
+
     public void Save(string name, int position) => _savepoints.Add((name, position));
 
     public void Release(string name)

@@ -6,15 +6,20 @@ using System.Text.Json.Serialization;
 
 namespace Ccr.Sidecar;
 
-/// <summary>The first line of the control protocol, which opens a transaction.</summary>
-internal static class BeginLine
+/// <summary>The first line of the control protocol, which opens a transaction, or watches a request.</summary>
+/// <param name="Options">The options of the transaction.</param>
+/// <param name="Keeps">Another first line may follow the outcome.</param>
+/// <param name="Watched">The token of the request whose outcome the program asks for.</param>
+/// <param name="TraceParent">The program's span, in the form of the header traceparent.</param>
+internal sealed record BeginLine(
+    CcrRunOptions Options, bool Keeps = false, string? Watched = null, string? TraceParent = null)
 {
     public const int Version = 1;
 
     private const string Form = """The first line must be a JSON object on one line, such as {"version":1}.""";
 
     /// <exception cref="FormatException">The line is not valid. The message says why.</exception>
-    public static CcrRunOptions Parse(string line)
+    public static BeginLine Parse(string line)
     {
         try
         {
@@ -25,13 +30,24 @@ internal static class BeginLine
                 throw new FormatException($"This sidecar speaks only version {Version} of the control protocol.");
             }
 
-            return root.EnumerateObject().Aggregate(new CcrRunOptions(), With);
+            return root.EnumerateObject().Aggregate(new BeginLine(new CcrRunOptions()), With);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or ArgumentException)
         {
             throw new FormatException(Form, e);
         }
     }
+
+    private static BeginLine With(BeginLine line, JsonProperty option) => option.Name switch
+    {
+        "keep" or "watch" or "traceparent" when option.Value.ValueKind == JsonValueKind.Null => line,
+        "keep" => bool.TryParse(option.Value.ToString(), out bool keeps)
+            ? line with { Keeps = keeps }
+            : throw new FormatException("keep must be true or false."),
+        "watch" => line with { Watched = option.Value.ToString() },
+        "traceparent" => line with { TraceParent = option.Value.ToString() },
+        _ => line with { Options = With(line.Options, option) },
+    };
 
     private static CcrRunOptions With(CcrRunOptions options, JsonProperty option) => option.Name switch
     {
@@ -45,8 +61,8 @@ internal static class BeginLine
             : throw new FormatException("retries must be a whole number, 0 or more."),
         "isolation" => options with { IsolationLevel = LevelOf(option.Value.ToString()) },
         _ => throw new FormatException(
-            $"There is no option '{option.Name}'. The options are timeoutMs, isolation and retries. The sidecar has no "
-            + "snapshots and no messages."),
+            $"There is no option '{option.Name}'. The options are timeoutMs, isolation, retries, keep, traceparent and "
+            + "watch. The sidecar has no snapshots and no messages."),
     };
 
     private static int? NumberOf(JsonElement value) =>
@@ -71,7 +87,8 @@ internal static class BeginLine
 /// <summary>A line that the sidecar sends in the control protocol.</summary>
 internal sealed record ControlReply(string State)
 {
-    public const string Open = "open", Committed = "committed", Failed = "failed", Unknown = "unknown";
+    public const string Open = "open", Watching = "watching";
+    public const string Committed = "committed", Failed = "failed", Unknown = "unknown";
 
     private static readonly ControlJson Json = new(new JsonSerializerOptions(JsonSerializerDefaults.Web)
     {

@@ -4,7 +4,7 @@ using Ccr.Client;
 
 namespace Ccr.Sidecar;
 
-/// <summary>The control socket. Each connection is one <see cref="Conversation"/>.</summary>
+/// <summary>The control socket. Each first line begins a <see cref="Conversation"/>, or a watch.</summary>
 /// <param name="ccr">The runtime.</param>
 /// <param name="attempts">The open attempts.</param>
 /// <param name="open">The line that opens an attempt, without its ID and its token.</param>
@@ -36,31 +36,66 @@ internal sealed class ControlSocket(CcrRuntime ccr, OpenAttempts attempts, Contr
     public async Task ServeAsync(Stream stream, PortConnections.Connection connection)
     {
         LineReader lines = new(stream);
-        CcrRunOptions options;
-        try
+        for (bool isKept = false; await ReadAsync(stream, lines, isKept, connection.Stop) is { } first; isKept = true)
         {
-            if (await ReadFirstAsync(lines, connection.Stop) is not { } first)
+            Task<string?>? answer;
+            using (connection.Hold())
+            {
+                Conversation? conversation =
+                    first.Watched is null ? new(attempts, open, stream, lines, first.Options) : null;
+                ControlReply outcome = await (conversation?.RunAsync(ccr, connection.Stop)
+                    ?? WatchAsync(first.Watched!, stream, connection.Stop));
+                await stream.WriteAsync(outcome.ToLine());
+                answer = conversation?.Answer;
+            }
+
+            // A late answer should not meet a closed socket, and must not count for the next transaction.
+            await Task.WhenAny(answer ?? Task.CompletedTask).WaitAsync(connection.Stop);
+            if (!first.Keeps || answer is { IsCompletedSuccessfully: false })
             {
                 return;
             }
-
-            options = BeginLine.Parse(first);
         }
-        catch (Exception e) when (e is FormatException or OperationCanceledException)
+    }
+
+    /// <summary>
+    /// Returns null if the connection is to be closed. A kept one that is idle closes without a word.
+    /// </summary>
+    private static async Task<BeginLine?> ReadAsync(
+        Stream stream, LineReader lines, bool isKept, CancellationToken stop)
+    {
+        try
+        {
+            return await (isKept ? lines.ReadAsync().WaitAsync(stop) : ReadFirstAsync(lines, stop)) is { } first
+                ? BeginLine.Parse(first)
+                : null;
+        }
+        catch (Exception e) when (e is FormatException || (e is OperationCanceledException && !isKept))
         {
             string why = e is FormatException ? e.Message : "The sidecar is stopping, or has too many connections.";
-            await stream.WriteAsync(new ControlReply(ControlReply.Failed) { Error = why }.ToLine());
-            return;
+            await stream.WriteAsync(
+                new ControlReply(ControlReply.Failed) { Error = why }.ToLine(), CancellationToken.None);
+            return null;
         }
+    }
 
-        Conversation conversation = new(attempts, open, stream, lines, options);
-        using (connection.Hold())
+    private async Task<ControlReply> WatchAsync(string token, Stream stream, CancellationToken stop)
+    {
+        Task<ControlReply> outcome;
+        try
         {
-            await stream.WriteAsync((await conversation.RunAsync(ccr, connection.Stop)).ToLine());
+            outcome = (attempts.Find(token)?.Outcome ?? throw new InvalidOperationException(
+                "No running request has this token. Send watch before the response ends.")).WatchAsync();
+        }
+        catch (InvalidOperationException e)
+        {
+            return attempts.WhyEnded(token) is { } why
+                ? new(ControlReply.Failed) { Error = why }
+                : new(ControlReply.Unknown) { Error = e.Message };
         }
 
-        // A late answer should not meet a closed socket. A program might take that for an unknown outcome.
-        await Task.WhenAny(conversation.Answer ?? Task.CompletedTask).WaitAsync(connection.Stop);
+        await stream.WriteAsync(new ControlReply(ControlReply.Watching).ToLine(), stop);
+        return await outcome.WaitAsync(stop);
     }
 
     private static async Task<string?> ReadFirstAsync(LineReader lines, CancellationToken stop)

@@ -31,7 +31,8 @@ internal sealed class CallLocations(IReadOnlyDictionary<string, string> services
             && Uri.TryCreate(given, UriKind.Absolute, out _);
         _ = Uri.TryCreate(new Uri(address.OriginalString), given, out Uri? target);
         string? path = target is null ? null : PathOf(TextOf(target), service);
-        if (path is null && (int)response.StatusCode is 301 or 302 or 303 or 307 or 308 && !HttpMessages.IsRead(call))
+        if (path is null && (int)response.StatusCode is 301 or 302 or 303 or 307 or 308 && !HttpMessages.IsRead(call)
+            && call.Headers[HttpMessages.TokenHeader] != HttpMessages.NoToken)
         {
             string place = target is null ? "an invalid address" : OutsideRequests.DestinationOf(target);
             throw new InvalidOperationException(

@@ -11,31 +11,41 @@ internal sealed class CallRelay(IReadOnlyDictionary<string, string> services, Op
     private readonly Dictionary<string, Service> _services = services.ToDictionary(
         one => one.Key,
         one => new Service(
-            one.Key, one.Value.TrimEnd('/'), new(new CcrActionHandler(one.Key) { InnerHandler = new OnceHandler() })),
+            one.Key, one.Value.TrimEnd('/'), new(new CcrActionHandler(one.Key) { InnerHandler = new OnceHandler() }),
+            new(new OnceHandler())),
         StringComparer.OrdinalIgnoreCase);
 
     public async Task RelayAsync(HttpContext http)
     {
         string? token = http.Request.Headers[HttpMessages.TokenHeader];
-        if (attempts.Find(token) is not { } attempt)
+        Attempt? attempt = attempts.Find(token);
+        if (attempt is null && token != HttpMessages.NoToken)
         {
             await HttpMessages.RespondAsync(
                 http, StatusCodes.Status403Forbidden,
                 attempts.WhyEnded(token)
-                ?? $"A call needs the token of an open transaction, in the header {HttpMessages.TokenHeader}.");
+                ?? $"A call needs the token of an open transaction in the header {HttpMessages.TokenHeader}, or the "
+                + $"word {HttpMessages.NoToken}.");
             return;
         }
 
         HttpResponseMessage? response = null;
         try
         {
-            await attempt.UseAsync(async () => response = await CallAsync(http, attempt));
+            if (attempt is null)
+            {
+                response = await SendOutsideAsync(http);
+            }
+            else
+            {
+                await attempt.UseAsync(async () => response = await CallAsync(http, attempt));
+            }
         }
         catch (Exception e)
         {
             // A 4xx would look like the service's own rejection, after which a program may commit.
             await HttpMessages.RespondAsync(
-                http, StatusCodes.Status502BadGateway, attempt.HasTimedOut ? Attempt.TimedOut : e.Message);
+                http, StatusCodes.Status502BadGateway, attempt is { HasTimedOut: true } ? Attempt.TimedOut : e.Message);
             return;
         }
 
@@ -50,6 +60,7 @@ internal sealed class CallRelay(IReadOnlyDictionary<string, string> services, Op
         foreach (Service service in _services.Values)
         {
             service.Client.Dispose();
+            service.Plain.Dispose();
         }
     }
 
@@ -133,6 +144,16 @@ internal sealed class CallRelay(IReadOnlyDictionary<string, string> services, Op
         return response;
     }
 
+    private async Task<HttpResponseMessage> SendOutsideAsync(HttpContext http)
+    {
+        (Service service, Uri address) = TargetOf(http.Request);
+        using HeldBody body = await HttpMessages.ReadBodyAsync(http, http.RequestAborted);
+        using HttpRequestMessage request = HttpMessages.RequestOf(http.Request, address, body);
+        HttpResponseMessage response = await HttpMessages.SendAsync(service.Plain, request, http.RequestAborted);
+        _locations.Rewrite(http.Request, service.Name, address, response);
+        return response;
+    }
+
     private (Service Service, Uri Address) TargetOf(HttpRequest request)
     {
         if (HttpMessages.WhyUnsupported(request) is { } why)
@@ -148,5 +169,5 @@ internal sealed class CallRelay(IReadOnlyDictionary<string, string> services, Op
                 $"The path of a call must begin with a name in Ccr:Services ({string.Join(", ", _services.Keys)}).");
     }
 
-    private sealed record Service(string Name, string Address, HttpMessageInvoker Client);
+    private sealed record Service(string Name, string Address, HttpMessageInvoker Client, HttpMessageInvoker Plain);
 }

@@ -13,6 +13,12 @@ internal static class HttpMessages
 {
     public const string TokenHeader = LostTransaction.TokenHeader;
 
+    /// <summary>The transaction's ID, which a handler may log.</summary>
+    public const string IdHeader = "ccr-transaction-id";
+
+    /// <summary>The value of <see cref="TokenHeader"/> for a call outside a transaction.</summary>
+    public const string NoToken = "none";
+
     /// <summary>
     /// The response header by which a service's sidecar reports that it has undone the request. Its value is the
     /// service's name, because a .NET service may copy the headers of a further one.

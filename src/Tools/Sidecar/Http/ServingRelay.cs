@@ -80,6 +80,9 @@ internal sealed class ServingRelay(CcrRuntime ccr, OpenAttempts attempts, Progra
         program.Direct(request, http);
         HttpResponseMessage? response = null;
         Exception? reason = null;
+        BranchContext branch = TransactionContext.Request!.Branch;
+        RequestOutcome outcome = new(ccr, branch);
+        request.Headers.Add(HttpMessages.IdHeader, branch.Action.ToString());
         try
         {
             // An error that leaves the outer call fails the whole transaction. A 4xx undoes only this request.
@@ -92,6 +95,7 @@ internal sealed class ServingRelay(CcrRuntime ccr, OpenAttempts attempts, Progra
                     }
                     catch (RequestRejectedException)
                     {
+                        outcome.Undo();
                         http.Response.Headers[HttpMessages.UndoneHeader] =
                             Uri.EscapeDataString(ccr.Setup.Settings.ServeAs!);
                     }
@@ -116,7 +120,7 @@ internal sealed class ServingRelay(CcrRuntime ccr, OpenAttempts attempts, Progra
             {
                 // The response holds memory of the budget, also if the attempt's end fails.
                 (Attempt attempt, _) = await attempts.RunAsync(
-                    async one => response = await SendAsync(request, one, cancellation), cancellation);
+                    async one => response = await SendAsync(request, one, outcome, cancellation), cancellation);
                 if (!Judge(response!, attempt, HttpMessages.IsRead(http.Request)))
                 {
                     throw Savepoint.Of(UnitOfWork.Current!)?.Obstacle is null
@@ -140,8 +144,9 @@ internal sealed class ServingRelay(CcrRuntime ccr, OpenAttempts attempts, Progra
             $"A request to {ccr.Setup.Settings.ServeAs} failed: {TransientErrors.MessageOf(error)}");
 
     private async Task<HttpResponseMessage> SendAsync(
-        HttpRequestMessage request, Attempt attempt, CancellationToken cancellation)
+        HttpRequestMessage request, Attempt attempt, RequestOutcome outcome, CancellationToken cancellation)
     {
+        attempt.Outcome = outcome;
         request.Headers.Add(HttpMessages.TokenHeader, attempt.Token);
         try
         {

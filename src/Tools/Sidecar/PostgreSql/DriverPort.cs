@@ -1,18 +1,20 @@
 using System.Collections.Concurrent;
+using System.Data;
 using System.Data.Common;
 using System.Security.Cryptography;
 using Ccr.Protocol;
 
 namespace Ccr.Sidecar;
 
-/// <summary>The port for PostgreSQL's drivers. A connection's user name is a token.</summary>
+/// <summary>The port for PostgreSQL's drivers. A connection's user is a token, or a user of the server.</summary>
 internal sealed class DriverPort(CcrRuntime ccr, OpenAttempts attempts) : IConnectionHandler
 {
-    private readonly ConcurrentDictionary<long, SessionRelay> _byCancelKey = [];
+    private readonly ConcurrentDictionary<long, Func<CancellationToken, Task>> _cancelByKey = [];
+    private readonly ServerAddress[] _servers = [.. ccr.Setup.Databases.Values.Select(one => new ServerAddress(one))];
+    private int _pooled;
 
     public ReadOnlyMemory<byte> Overloaded { get; } = Fatal(
-        "53300", $"The sidecar has {SidecarLimits.Connections} connections, which is the limit. Close each connection "
-        + "in its transaction.").Take();
+        "53300", $"The sidecar has {SidecarLimits.Connections} connections, which is the limit.").Take();
 
     public async Task ServeAsync(Stream stream, PortConnections.Connection connection)
     {
@@ -21,7 +23,7 @@ internal sealed class DriverPort(CcrRuntime ccr, OpenAttempts attempts) : IConne
         MessageBuffer? last = await ReadStartupAsync(program, stop) switch
         {
             StartupMessage.Login login => await ServeAsync(program, login, connection),
-            StartupMessage.Cancel cancel => await CancelAsync(cancel.Key),
+            StartupMessage.Cancel cancel => await CancelAsync(cancel.Key, stop),
             StartupMessage.Invalid invalid => Fatal("08P01", invalid.Problem),
             _ => null,
         };
@@ -66,13 +68,16 @@ internal sealed class DriverPort(CcrRuntime ccr, OpenAttempts attempts) : IConne
         return null;
     }
 
-    private async Task<MessageBuffer?> CancelAsync(long key)
+    private static long NewCancelKey(int processId) =>
+        ((long)processId << 32) | (uint)RandomNumberGenerator.GetInt32(int.MaxValue);
+
+    private async Task<MessageBuffer?> CancelAsync(long key, CancellationToken stop)
     {
-        await (_byCancelKey.GetValueOrDefault(key)?.CancelAsync() ?? Task.CompletedTask);
+        await (_cancelByKey.GetValueOrDefault(key)?.Invoke(stop) ?? Task.CompletedTask);
         return null;
     }
 
-    /// <summary>Returns the error of a connection that has got no session.</summary>
+    /// <summary>Returns the last messages for the program.</summary>
     private async Task<MessageBuffer?> ServeAsync(
         Wire program, StartupMessage.Login login, PortConnections.Connection connection)
     {
@@ -85,25 +90,88 @@ internal sealed class DriverPort(CcrRuntime ccr, OpenAttempts attempts) : IConne
             await program.FlushAsync(offer, stop);
         }
 
-        if (attempts.Find(login.User) is not { } attempt)
+        Attempt? attempt = attempts.Find(login.User);
+        if (attempt is null && Attempt.IsToken(login.User))
         {
-            return Fatal("28000", attempts.WhyEnded(login.User) ?? $"The user name must be a token. {Attempt.NotOpen}");
+            return Fatal("28000", attempts.WhyEnded(login.User) ?? Attempt.NotOpen);
         }
 
         // Without a name, drivers send the user name.
-        string[] names = [.. ccr.Setup.Databases.Keys];
-        string asked = login.Database.Replace(login.User, "", StringComparison.Ordinal);
-        asked = asked == "" && names is [string only] ? only : asked;
-        if (ccr.Setup.Databases.GetValueOrDefault(asked) is not { } known)
+        string asked =
+            attempt is null ? login.Database : login.Database.Replace(login.User, "", StringComparison.Ordinal);
+        if (Find(asked) is not { } server)
         {
-            attempt.LastError = new ArgumentException(NearestWord.Sentence(
+            string[] names = [.. _servers.Select(one => one.Name)];
+            ArgumentException error = new(NearestWord.Sentence(
                 $"There is no database '{asked}'", asked, names,
                 $"use a name in Ccr:Databases ({string.Join(", ", names)})."));
-            return Fatal("3D000", attempt.LastError.Message);
+            attempt?.LastError = error;
+            return Fatal("3D000", error.Message);
         }
 
-        SessionRelay? relay = null;
         using MemoryBudget.Share memory = MemoryBudget.OfProcess.NewShare();
+        return attempt is null
+            ? await ServePooledAsync(program, login, server, memory, connection)
+            : await ServeTokenAsync(program, login, server.Name, attempt, memory, connection);
+    }
+
+    /// <summary>A name in Ccr:Databases, or else the name that exactly one of those has on its server.</summary>
+    private ServerAddress? Find(string name) =>
+        ccr.Setup.Databases.GetValueOrDefault(name) is { } known ? Array.Find(_servers, one => one.Name == known.Name)
+        : Array.FindAll(_servers, one => name == "" || one.Database == name) is [var only] ? only
+        : null;
+
+    private async Task<MessageBuffer?> ServePooledAsync(
+        Wire program, StartupMessage.Login login, ServerAddress server, MemoryBudget.Share memory,
+        PortConnections.Connection connection)
+    {
+        HomeSession home;
+        try
+        {
+            home = await HomeSession.ConnectAsync(server, connection.Stop);
+        }
+        catch (Exception e) when (!connection.Stop.IsCancellationRequested)
+        {
+            string why = e is OperationCanceledException ? "It has not answered in time." : e.Message;
+            return Fatal("08001", $"The server of {server.Name} cannot be reached: {why}");
+        }
+
+        await using (home)
+        {
+            if (!await home.LogInAsync(program, login, connection.Stop))
+            {
+                return null;
+            }
+
+            long key = NewCancelKey(home.ProcessId);
+            try
+            {
+                if (Interlocked.Increment(ref _pooled) > SidecarLimits.PooledConnections)
+                {
+                    return Fatal("53300", $"The sidecar has {SidecarLimits.PooledConnections} connections with an "
+                        + "ordinary user, which is the limit.");
+                }
+
+                using PortConnections.Connection.Holding held = connection.Hold();
+                PooledConnection pooled = new(ccr, attempts, server, login.User, program, home);
+                _cancelByKey[key] = pooled.CancelAsync;
+                SharedSession own = new(IsolationLevel.ReadCommitted, home.Parameters, hasPooler: false);
+                return await pooled.RunAsync(
+                    SessionMachine.AtHome(new(own, login.Settings, key, memory)), connection.Stop);
+            }
+            finally
+            {
+                _cancelByKey.TryRemove(key, out _);
+                Interlocked.Decrement(ref _pooled);
+            }
+        }
+    }
+
+    private async Task<MessageBuffer?> ServeTokenAsync(
+        Wire program, StartupMessage.Login login, string database, Attempt attempt, MemoryBudget.Share memory,
+        PortConnections.Connection connection)
+    {
+        (SessionMachine? machine, long key) = (null, 0);
         try
         {
             using PortConnections.Connection.Holding held = connection.Hold();
@@ -111,38 +179,38 @@ internal sealed class DriverPort(CcrRuntime ccr, OpenAttempts attempts) : IConne
             {
                 try
                 {
-                    await RelayAsync(await LentSession.OpenAsync(ccr, known.Name, attempt.Closing));
+                    LentSession session = await LentSession.OpenAsync(ccr, database, attempt.Closing);
+                    machine = new(new(session.Shared, login.Settings, key = NewCancelKey(session.ProcessId), memory));
                 }
-                catch (Exception e) when (relay is not null || e is not OperationCanceledException)
+                catch (Exception e) when (e is not OperationCanceledException)
                 {
                     attempt.Fail(e);
                     throw;
                 }
+
+                SessionRelay relay = new(ccr, database, program, machine, attempt);
+                _cancelByKey[key] = _ => relay.CancelAsync();
+                await relay.RunAsync();
             });
         }
-        catch (Exception e) when (relay is null)
+        catch (Exception e) when (machine is null)
         {
             return Fatal(
                 (e as DbException)?.SqlState ?? "25000",
                 e is OperationCanceledException ? attempt.WhyClosed : e.Message);
         }
-
-        await relay!.RunDetachedAsync(stop);
-        return null;
-
-        async Task RelayAsync(LentSession session)
+        finally
         {
-            long key = ((long)session.ProcessId << 32) | (uint)RandomNumberGenerator.GetInt32(int.MaxValue);
-            SessionMachine machine = new(new(session.Shared, login.Settings, key, memory));
-            _byCancelKey[key] = relay = new(program, machine, session, attempt);
-            try
-            {
-                await relay.RunAsync();
-            }
-            finally
-            {
-                _byCancelKey.TryRemove(key, out _);
-            }
+            _cancelByKey.TryRemove(key, out _);
         }
+
+        if (!machine!.IsFinished)
+        {
+            using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(connection.Stop);
+            limit.CancelAfter(SidecarLimits.KeptConnection);
+            await new MachinePump(program, machine).RunDetachedAsync(limit.Token);
+        }
+
+        return machine.ToProgram;
     }
 }

@@ -26,7 +26,7 @@ internal sealed class LentSession
     private Task _cancelling = Task.CompletedTask;
     private bool _isRunning;
 
-    private LentSession(XaConnection connection)
+    private LentSession(XaConnection connection, bool hasSnapshot)
     {
         NpgsqlConnection inner = (NpgsqlConnection)connection.Inner;
         (_connection, ProcessId) = (connection, inner.ProcessID);
@@ -35,14 +35,20 @@ internal sealed class LentSession
         Wire = new(_stream);
         Shared = new(
             connection.Branch.Level, FirstParameters.GetOrAdd(_connector, _ => ParametersOf(inner)),
-            connection.Branch.Where.Sessions.Pins);
+            connection.Branch.Where.Sessions.Pins)
+        {
+            HasSnapshot = hasSnapshot,
+            ChangeLevel = level =>
+            {
+                connection.Branch.Level = level;
+                return connection.Statements.Undone.Open;
+            },
+        };
         (connection.FinalStatement, connection.RollbackStatement) = (Shared.BeforeCommit, Shared.BeforeRollback());
 
         // Npgsql would do this only at the session's next use. Until then it could keep a function's locks.
         connection.Releasing += static released => released.QueryAsync("DISCARD ALL");
     }
-
-    public string Database => _connection.Branch.Database;
 
     public int ProcessId { get; }
 
@@ -73,6 +79,7 @@ internal sealed class LentSession
             _ = SetRunning(true);
             try
             {
+                await SendBeginAsync();
                 await exchange();
                 return true;
             }
@@ -120,24 +127,37 @@ internal sealed class LentSession
 
     private static async Task<LentSession> BeginAsync(XaConnection connection)
     {
-        // Npgsql holds BEGIN back until its first statement. A pooler's session may need a tag, which takes a query.
+        // A pooler's session may need a tag, which takes a query.
         XaDatabase database = connection.Branch.Where;
         bool needsTag = database is { Sessions.Pins: true, SessionTag: { } tag }
             && !database.Engine.TagTransaction(connection.Inner, tag, statement: "");
-        if (needsTag || !DriverTraits.HasBegun(connection.Inner))
+        if (needsTag)
         {
             await using DbCommand command = connection.CreateCommand();
-            command.CommandText = needsTag ? "SELECT" : "SHOW transaction_isolation";
+            command.CommandText = "SELECT";
             await command.ExecuteNonQueryAsync(CancellationToken.None);
         }
 
-        return new(connection);
+        return new(connection, hasSnapshot: needsTag);
     }
 
     private static Dictionary<string, string> ParametersOf(NpgsqlConnection connection) =>
         connection.PostgresParameters.ToDictionary(
             one => one.Key, one => Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(one.Value)),
             StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>Npgsql holds BEGIN back until its own first statement. The machine skips the responses.</summary>
+    private async ValueTask SendBeginAsync()
+    {
+        if (NpgsqlNames.HeldResponses.ValueOf(_connector) is int count and > 0)
+        {
+            NpgsqlNames.HeldResponses.SetValue(_connector, 0);
+            NpgsqlNames.Status.SetValue(
+                _connector, NpgsqlNames.InTransaction.StaticValueIn(NpgsqlNames.InTransaction.LoadType()));
+            Shared.ForeignResponses = count;
+            await (Task)NpgsqlNames.Flush.InvokerFor(_connector)!.Invoke(_connector, true, CancellationToken.None)!;
+        }
+    }
 
     /// <summary>Returns the cancel request under way.</summary>
     private Task SetRunning(bool isRunning)

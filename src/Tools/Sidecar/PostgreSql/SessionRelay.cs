@@ -1,17 +1,22 @@
-using System.Runtime.InteropServices;
+using System.Data.Common;
 using Npgsql;
 
 namespace Ccr.Sidecar;
 
 /// <summary>Does the I/O of a <see cref="SessionMachine"/>, and tells the attempt what has happened.</summary>
-internal sealed class SessionRelay(Wire program, SessionMachine machine, LentSession session, Attempt attempt)
+internal sealed class SessionRelay(
+    CcrRuntime ccr, string database, Wire program, SessionMachine machine, Attempt attempt)
 {
     private static readonly TimeSpan BlockedPause = TimeSpan.FromMilliseconds(10);
 
-    private readonly List<Task> _pending = new(capacity: 5);
+    private readonly MachinePump _pump = new(program, machine);
     private readonly TaskCompletionSource _closing = new();
     private Exception? _lastError;
     private TimeSpan _blockedFor;
+    private volatile bool _hasTurn;
+
+    /// <summary>The branch opens at the connection's first turn, so a join alone costs nothing.</summary>
+    private LentSession _session = null!;
 
     /// <summary>Relays until the program closes its connection, or its work ends.</summary>
     public async Task RunAsync()
@@ -27,41 +32,24 @@ internal sealed class SessionRelay(Wire program, SessionMachine machine, LentSes
 
             Report();
         }
+        catch (Exception e)
+        {
+            attempt.Fail(e);
+            throw;
+        }
         finally
         {
-            if (machine.HasTurn)
-            {
-                session.Turn.Release();
-            }
+            EndTurn();
         }
     }
 
     /// <summary>Cancels the statement of this connection, and of no other.</summary>
-    public Task CancelAsync() => machine.HasTurn && !machine.IsDetached ? session.CancelAsync() : Task.CompletedTask;
-
-    /// <summary>
-    /// Answers a connection that has outlived its transaction. Closing it at once would crash programs whose driver
-    /// raises an event for that.
-    /// </summary>
-    public async Task RunDetachedAsync(CancellationToken stop)
-    {
-        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        limit.CancelAfter(SidecarLimits.KeptConnection);
-        while (!machine.IsFinished)
-        {
-            if (!Pump(server: null))
-            {
-                await WaitAsync(server: null, other: null).WaitAsync(limit.Token);
-            }
-        }
-
-        await program.FlushAsync(machine.ToProgram, limit.Token);
-    }
+    public Task CancelAsync() => _hasTurn ? _session.CancelAsync() : Task.CompletedTask;
 
     private async Task StepAsync()
     {
         await CloseIfEndedAsync();
-        while (Pump(server: null))
+        while (_pump.Move(server: null))
         {
         }
 
@@ -78,10 +66,10 @@ internal sealed class SessionRelay(Wire program, SessionMachine machine, LentSes
         {
             if (machine.TryEndTurn())
             {
-                session.Turn.Release();
+                EndTurn();
             }
 
-            await (machine.BlockedBecause is { } why ? WaitBlockedAsync(why) : WaitAsync(server: null, _closing.Task));
+            await (machine.BlockedBecause is { } why ? WaitBlockedAsync(why) : _pump.WaitAsync(null, _closing.Task));
         }
     }
 
@@ -89,18 +77,18 @@ internal sealed class SessionRelay(Wire program, SessionMachine machine, LentSes
     {
         if (machine.Violation is { } violation)
         {
-            attempt.Fail($"{session.Database}: {violation}");
+            attempt.Fail($"{database}: {violation}");
         }
         else if (machine.IsInOwnTransaction)
         {
             attempt.LeaveUnfinished(new InvalidOperationException(
-                $"{session.Database}: The driver's own transaction was neither committed nor rolled back.",
+                $"{database}: The driver's own transaction was neither committed nor rolled back.",
                 _lastError));
         }
         else if (machine.HasFailed)
         {
             attempt.LeaveUnfinished(_lastError ?? attempt.LastError
-                ?? new InvalidOperationException($"{session.Database}: A statement has failed."));
+                ?? new InvalidOperationException($"{database}: A statement has failed."));
         }
     }
 
@@ -123,31 +111,30 @@ internal sealed class SessionRelay(Wire program, SessionMachine machine, LentSes
     {
         try
         {
-            if (!await session.Turn.TakeAsync(attempt.Closing))
+            _session ??= await LentSession.OpenAsync(ccr, database, attempt.Closing);
+            if (!(_hasTurn = await _session.Turn.TakeAsync(attempt.Closing)))
             {
-                Fail($"Another connection to {session.Database} is idle after its BEGIN, and both share one session. "
-                    + "End that transaction first, or do this work on its connection.");
-                return;
+                Fail($"Another connection to {database} is idle after its BEGIN, and both share one session. End that "
+                    + "transaction first, or do this work on its connection.");
+            }
+            else if (attempt.Obstacle is { } obstacle)
+            {
+                machine.GiveUp(obstacle.Message);
+            }
+            else
+            {
+                machine.TakeTurn(_session.Shared);
             }
         }
-        catch (OperationCanceledException)
+        catch (OperationCanceledException) when (attempt.Closing.IsCancellationRequested)
         {
             _closing.TrySetResult();
-            return;
-        }
-
-        try
-        {
-            attempt.ThrowUnlessComplete();
         }
         catch (Exception e)
         {
-            session.Turn.Release();
-            machine.GiveUp(e.Message);
-            return;
+            attempt.Fail(e);
+            machine.GiveUp(e.Message, (e as DbException)?.SqlState);
         }
-
-        machine.TakeTurn();
     }
 
     /// <summary>The other connection may be about to release its lock or its cursor, or to close.</summary>
@@ -156,7 +143,7 @@ internal sealed class SessionRelay(Wire program, SessionMachine machine, LentSes
         await Task.Delay(BlockedPause, CancellationToken.None);
         if ((_blockedFor += BlockedPause) > SidecarLimits.Turn)
         {
-            Fail($"{session.Database}: {why}");
+            Fail($"{database}: {why}");
         }
     }
 
@@ -171,7 +158,7 @@ internal sealed class SessionRelay(Wire program, SessionMachine machine, LentSes
         bool hasBegun = false;
         try
         {
-            await session.RunAsync(async () =>
+            await _session.RunAsync(async () =>
             {
                 hasBegun = true;
                 if (await RelayAsync() is { } error)
@@ -200,10 +187,10 @@ internal sealed class SessionRelay(Wire program, SessionMachine machine, LentSes
     /// <summary>Relays until the session is idle, or discards it. Returns the error for Ccr, or null.</summary>
     private async Task<Exception?> RelayAsync()
     {
-        Wire server = session.Wire;
+        Wire server = _session.Wire;
         try
         {
-            session.Turn.NoteMove(machine.AwaitsServer);
+            _session.Turn.NoteMove(machine.AwaitsServer);
             await RelayUntilIdleAsync(server);
         }
         catch (Exception e)
@@ -220,13 +207,13 @@ internal sealed class SessionRelay(Wire program, SessionMachine machine, LentSes
         }
 
         bool isLost = last is { EndsSession: true } || server.HasEnded;
-        error = machine.HasEndedBranch ? session.ReportEffect(machine.Violation!)
+        error = machine.HasEndedBranch ? _session.ReportEffect(machine.Violation!)
             : last is { EndsSession: true } ? error!
             : isLost ? new NpgsqlException(
-                $"The connection to {session.Database} was lost.", server.Failure ?? new EndOfStreamException())
-            : new InvalidOperationException($"{session.Database}: {machine.Violation ?? machine.BrokenBecause}");
+                $"The connection to {database} was lost.", server.Failure ?? new EndOfStreamException())
+            : new InvalidOperationException($"{database}: {machine.Violation ?? machine.BrokenBecause}");
         program.BeginWrite(machine.ToProgram); // the program need not wait for a frozen server
-        await session.DiscardAsync(error, isBusy: !isLost);
+        await _session.DiscardAsync(error, isBusy: !isLost);
         return error;
     }
 
@@ -259,60 +246,28 @@ internal sealed class SessionRelay(Wire program, SessionMachine machine, LentSes
             }
             else if (!hasMoved && !machine.IsBroken)
             {
-                await WaitAsync(server, deadline ?? stopped ?? _closing.Task);
+                await _pump.WaitAsync(server, deadline ?? stopped ?? _closing.Task);
             }
         }
     }
 
-    /// <summary>Moves the bytes that can move without waiting. Returns true if there were any.</summary>
-    private bool Pump(Wire? server)
+    private bool Pump(Wire server)
     {
-        bool hasMoved = program.Collect() | (server?.Collect() == true);
-        int fromServer = server is null ? 0 : machine.FromServer(server.Input);
-        server?.Consume(fromServer);
-        int fromProgram = machine.FromProgram(program.Input);
-        program.Consume(fromProgram);
-        if (program.HasEnded && !machine.IsFinished)
+        bool hasMoved = _pump.Move(server);
+        if (hasMoved)
         {
-            machine.Leave(program.Input);
+            _session.Turn.NoteMove(machine.AwaitsServer);
         }
 
-        if (server is not null && fromServer + fromProgram > 0)
-        {
-            session.Turn.NoteMove(machine.AwaitsServer);
-        }
-
-        hasMoved |= !machine.IsBroken && server?.BeginWrite(machine.ToServer) == true;
-        return program.BeginWrite(machine.ToProgram) | hasMoved || fromServer + fromProgram > 0;
+        return hasMoved;
     }
 
-    /// <summary>The server is read only while a response is due, so that no read has to be cancelled.</summary>
-    private Task WaitAsync(Wire? server, Task? other)
+    private void EndTurn()
     {
-        if (!machine.IsFinished)
+        if (_hasTurn)
         {
-            program.BeginRead(machine.NeededBytes);
+            _hasTurn = false;
+            _session.Turn.Release();
         }
-
-        if (server is not null && (machine.AwaitsServer || !server.Input.IsEmpty) && machine.ToProgram.HasRoom)
-        {
-            server.BeginRead();
-        }
-
-        _pending.Clear();
-        foreach (Task? one in (ReadOnlySpan<Task?>)[program.Reading, program.Writing, server?.Reading, server?.Writing])
-        {
-            if (one is not null)
-            {
-                _pending.Add(one);
-            }
-        }
-
-        if (other is not null)
-        {
-            _pending.Add(other);
-        }
-
-        return Task.WhenAny(CollectionsMarshal.AsSpan(_pending));
     }
 }

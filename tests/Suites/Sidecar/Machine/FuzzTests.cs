@@ -1,4 +1,3 @@
-using System.Data;
 using System.Text;
 using Ccr.Resources.Xa;
 using static Ccr.Sidecar.Tests.Frontend;
@@ -51,7 +50,7 @@ public sealed class FuzzTests
             string sql = string.Join(' ', _random.GetItems(words, _random.Next(8)));
             bool isStandard = _random.Next(2) == 0;
 
-            SqlStatement statement = SqlStatement.Of(sql, isStandard, IsolationLevel.ReadCommitted);
+            SqlStatement statement = SqlStatement.Of(sql, isStandard);
 
             Assert.False(statement.IsForServer && PostgreSqlScanner.EndsTransaction(sql, isStandard), sql);
         }

@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 namespace Ccr.Sidecar.Tests;
 
 /// <summary>A machine between a script and a model server. A seed decides which bytes move next.</summary>
-internal sealed class MachineRun(Random random, byte[] script, ModelServer server, SharedSession? session = null)
+internal sealed class MachineRun(Random random, byte[] script, ModelServer server, SharedSession session)
 {
     private readonly List<byte> _unread = [], _received = [];
     private int _sent;
@@ -21,9 +21,10 @@ internal sealed class MachineRun(Random random, byte[] script, ModelServer serve
     /// <summary>A machine that has its turn.</summary>
     public static SessionMachine NewMachine(SharedSession? session = null, long memory = int.MaxValue)
     {
-        SessionMachine machine = new(new(
-            session ?? NewSession(), new Dictionary<string, string>(), 1, new MemoryBudget(memory).NewShare()));
-        machine.TakeTurn();
+        session ??= NewSession();
+        SessionMachine machine =
+            new(new(session, new Dictionary<string, string>(), 1, new MemoryBudget(memory).NewShare()));
+        machine.TakeTurn(session);
         return machine;
     }
 
@@ -68,7 +69,7 @@ internal sealed class MachineRun(Random random, byte[] script, ModelServer serve
                 Machine.TryEndTurn();
                 if (Machine.WantsTurn)
                 {
-                    Machine.TakeTurn();
+                    Machine.TakeTurn(session);
                     count++;
                 }
 

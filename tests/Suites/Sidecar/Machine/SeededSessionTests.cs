@@ -14,7 +14,7 @@ public sealed class SeededSessionTests
         byte[] script = Script(random, isWild: false);
         ModelServer own = new(isInBlock: false), branch = new(isInBlock: true);
         own.Receive(script);
-        MachineRun run = new(random, script, branch);
+        MachineRun run = new(random, script, branch, MachineRun.NewSession());
 
         run.Run();
 
@@ -31,7 +31,7 @@ public sealed class SeededSessionTests
         ForSeeds(random =>
         {
             ModelServer server = new(isInBlock: true);
-            MachineRun run = new(random, Script(random, isWild: random.Next(2) == 0), server);
+            MachineRun run = new(random, Script(random, isWild: random.Next(2) == 0), server, MachineRun.NewSession());
             run.Run(random.Next(300));
 
             run.End(leaves: random.Next(2) == 0);

@@ -12,24 +12,20 @@ public sealed class SqlStatementTests
     [InlineData("SetTransaction", "SET TRANSACTION READ ONLY", "set local transaction_isolation = 'read committed'")]
     [InlineData("Copy", "COPY t FROM STDIN", "SELECT 1; copy t from stdin")]
     [InlineData("Plain", "SELECT 'x; COMMIT'", "DO $$BEGIN NULL; END$$", "SHOW a; SELECT 1", "ROLLBACK PREPARED 'a'")]
-    [InlineData("Inert", "", "LOCK t; SHOW a", "SET CONSTRAINTS ALL DEFERRED", "SET application_name = 'a'")]
+    [InlineData("Inert", "", "SHOW a", "SET application_name = 'a'")]
+    [InlineData("Lock", "LOCK t; SHOW a", "SET CONSTRAINTS ALL DEFERRED")]
+    [InlineData(
+        "Join", "SET ccr_transaction = 'a';", "/* app */ set session CCR_TRANSACTION to ''", "RESET ccr_transaction")]
     [InlineData("RollbackTo", "ROLLBACK TO a", "rollback work to savepoint \"A\"")]
     [InlineData("Execute", "EXECUTE a(1)", "EXPLAIN ANALYZE EXECUTE a", "CREATE TABLE t AS EXECUTE a")]
     [InlineData("Several", "RESET ALL; SELECT 1", "SELECT 1; SELECT pg_advisory_lock(1)")]
-    [InlineData("Rejected", "SELECT pg_advisory_lock(1), pg_advisory_unlock(1)")]
-    [InlineData("Rejected", "SET \"transaction_isolation\" = $$serializable$$")]
-    [InlineData("Rejected", "DO $$BEGIN PERFORM pg_advisory_lock(1); PERFORM pg_advisory_unlock_all(); END$$")]
     [InlineData("Plain", "CREATE FUNCTION f() RETURNS int BEGIN ATOMIC SELECT 1; END", "SET TRANSACTION SNAPSHOT 'x'")]
     [InlineData("Set", "SET default_transaction_read_only TO off", "SET default_transaction_isolation TO DEFAULT")]
     [InlineData("Rejected", "COMMIT AND CHAIN", "ROLLBACK AND CHAIN", "PREPARE TRANSACTION 'x'", "SELECT 1; END")]
     [InlineData("Rejected", "BEGIN; SELECT 1", "/* /* */ */ COMMIT; SELECT 1", "COMMIT; COMMIT", "BEGIN NOW")]
-    [InlineData("Rejected", "BEGIN ISOLATION LEVEL SERIALIZABLE", "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE")]
-    [InlineData("Rejected", "SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL SERIALIZABLE")]
-    [InlineData("Rejected", "SET SESSION default_transaction_isolation TO 'serializable'")]
-    [InlineData("Rejected", "SET default_transaction_read_only=on")]
-    [InlineData("Rejected", "SET SESSION CHARACTERISTICS AS TRANSACTION READ ONLY")]
-    public void Sql_has_its_kind_in_a_repeatable_read_transaction(string kind, params string[] texts) => Assert.All(
-        texts, sql => Assert.Equal(kind, $"{SqlStatement.Of(sql, true, IsolationLevel.RepeatableRead).Kind}"));
+    [InlineData("Rejected", "SET ccr_transaction = ''; SELECT 1")]
+    public void Sql_has_its_kind(string kind, params string[] texts) => Assert.All(
+        texts, sql => Assert.Equal(kind, $"{SqlStatement.Of(sql, true).Kind}"));
 
     [Theory]
     [InlineData("timezone", "SET TIME ZONE 'UTC'", "set session \"TimeZone\" to 'UTC'")]
@@ -42,8 +38,15 @@ public sealed class SqlStatementTests
     [InlineData("", "SELECT 'set_config(1)' -- set_config(", "CREATE VIEW v AS SELECT set_config('a.b', '', false)")]
     public void The_changed_setting_is_found(string change, params string[] texts) => Assert.All(texts, sql =>
         Assert.Equal(change, string.Concat(
-            SqlStatement.Of(sql, true, IsolationLevel.ReadCommitted).Effects.Changes.Select(
+            SqlStatement.Of(sql, true).Effects.Changes.Select(
                 one => one.Name + (one.IsLocal == true ? " local" : "") + (one.IsReset ? " reset" : "")))));
+
+    [Theory]
+    [InlineData("BEGIN ISOLATION LEVEL SERIALIZABLE")]
+    [InlineData("SET TRANSACTION READ ONLY, ISOLATION LEVEL SERIALIZABLE")]
+    [InlineData("SET \"transaction_isolation\" = $$serializable$$")]
+    public void The_level_is_found(string sql) =>
+        Assert.Equal(IsolationLevel.Serializable, SqlStatement.Of(sql, true).Level);
 
     [Fact]
     public void Sql_beyond_the_memory_budget_is_rejected_before_it_is_read()

@@ -5,7 +5,8 @@ namespace Ccr.Sidecar.Tests;
 
 /// <summary>
 /// Random sessions go through the sidecar to "orders", and directly to "plain" on the same server. The responses, the
-/// reported parameters and the stored rows must be the same.
+/// reported parameters and the stored rows must be the same. Half of the connections have an ordinary user, and join
+/// and leave at random. Their ordinary work must stay when the transaction fails.
 /// </summary>
 [Trait("Category", "Integration")]
 public sealed class DifferentialTests(Servers servers) : SidecarTest(servers)
@@ -55,7 +56,12 @@ public sealed class DifferentialTests(Servers servers) : SidecarTest(servers)
                 if (pairs[at] is null || (pairs[at]!.Status == 'I' && random.Next(15) == 0))
                 {
                     pairs[at]?.Dispose();
-                    pairs[at] = await OpenAsync(transaction, new(random, at, id));
+                    pairs[at] = await OpenAsync(transaction, new(random, at, id, isPooled: random.Next(2) == 0));
+                }
+
+                if (pairs[at] is { Status: 'I', Script.IsPooled: true } pooled && random.Next(4) == 0)
+                {
+                    await MoveAsync(pooled, pooled.Script.IsJoined ? "" : transaction.Reply.Token!);
                 }
 
                 await ExchangeAsync(at, pairs[at]!, pairs[at]!.Script.Next(pairs[at]!.Status));
@@ -73,16 +79,30 @@ public sealed class DifferentialTests(Servers servers) : SidecarTest(servers)
     {
         _sent.AppendLine($"open {script.Startup.Replace('\0', ' ')}");
         Pair pair = new(
-            script, await RawDriver.OpenAsync(transaction, "orders", script.Startup),
+            script,
+            await (script.IsPooled
+                ? RawDriver.OpenAsync(Shop.PostgreSqlPort, Startup($"user\0ccr\0database\0orders\0{script.Startup}"))
+                : RawDriver.OpenAsync(transaction, "orders", script.Startup)),
             await RawDriver.OpenAsync(Servers.First.Port, Startup($"user\0ccr\0database\0plain\0{script.Startup}")));
         pair.Compare(pair.Plain.Greeting, pair.Lent.Greeting);
         return pair;
     }
 
+    /// <summary>The server gets another statement in its place, which also replaces the unnamed one.</summary>
+    private async Task MoveAsync(Pair pair, string token)
+    {
+        _sent.AppendLine(token == "" ? "leave" : "join");
+        byte[] join = pair.Script.Move(token);
+        const string Other = "SET lock_timeout = 0";
+        pair.Compare(
+            await pair.Plain.ExchangeAsync(join[0] == 'Q' ? Query(Other) : [.. Extended(Other), .. Sync]),
+            await pair.Lent.ExchangeAsync(join));
+    }
+
     private async Task ExchangeAsync(int at, Pair pair, byte[] messages)
     {
         List<(char Type, string Body)> expected = await pair.Plain.ExchangeAsync(messages);
-        bool isLeftOut = expected[^1].Body == "I" && expected.Exists(one => one.Type == 'E');
+        bool isLeftOut = pair.Script.IsJoined && expected[^1].Body == "I" && expected.Exists(one => one.Type == 'E');
         _sent.AppendLine($"{at} {(isLeftOut ? "(left out) " : "")}" + string.Join(
             ' ', Take([.. messages]).Select(one => $"{one.Type}[{one.Body.Replace('\0', ' ').Trim()}]")));
         if (!isLeftOut) // an error outside BEGIN would fail the transaction
@@ -94,6 +114,7 @@ public sealed class DifferentialTests(Servers servers) : SidecarTest(servers)
     /// <summary>In half of the sessions, the last write is cut at any byte.</summary>
     private async Task EndAsync(Random random, ProgramTransaction transaction, Pair last, string id)
     {
+        await (last.Script.IsJoined ? Task.CompletedTask : MoveAsync(last, transaction.Reply.Token!));
         byte[] write = last.Script.Single(last.Script.Insert);
         int cut = random.Next(2) == 0 ? 0 : random.Next(1, write.Length - Sync.Length);
         _sent.AppendLine($"cut at {cut} of {write.Length}");
@@ -106,10 +127,11 @@ public sealed class DifferentialTests(Servers servers) : SidecarTest(servers)
         ControlReply reply = await transaction.SendAsync("commit");
 
         Assert.True(reply.State == (cut == 0 ? "committed" : "failed"), $"{reply}");
-        string rows = $"SELECT string_agg(n || state, ',' ORDER BY n, state) FROM public.facts WHERE id = '{id}'";
+        const string Rows = "SELECT string_agg(n || state, ',' ORDER BY n, state) FROM public.facts WHERE id ";
+        string all = $"{Rows} IN ('{id}', '{id} outside')";
         Assert.Equal(
-            cut == 0 ? await Servers.First.ScalarAsync(rows, "plain") : "",
-            await Servers.First.ScalarAsync(rows, "orders"));
+            await Servers.First.ScalarAsync(cut == 0 ? all : $"{Rows} = '{id} outside'", "plain"),
+            await Servers.First.ScalarAsync(all, "orders"));
         const string Free = "SELECT pg_try_advisory_xact_lock(7)::text";
         await Until.TrueAsync(
             async () => await Servers.First.ScalarAsync(Free, "orders") == "true", "no lock outlives the transaction");

@@ -3,7 +3,7 @@ using static Ccr.Sidecar.Tests.Frontend;
 namespace Ccr.Sidecar.Tests;
 
 /// <summary>Draws what one connection of a random session sends next.</summary>
-internal sealed class SessionScript(Random random, int connection, string id)
+internal sealed class SessionScript(Random random, int connection, string id, bool isPooled)
 {
     private const string State = "concat_ws('|', nullif(current_setting('app.tenant', true), ''), current_user, "
         + "current_setting('TimeZone'), current_schemas(false), current_setting('DateStyle'))";
@@ -22,8 +22,19 @@ internal sealed class SessionScript(Random random, int connection, string id)
     public string Startup { get; } = string.Concat(Settings.Where(_ => random.Next(4) == 0).Select(
         one => random.Next(2) == 0 || one[0] != "role" ? $"{one[0]}\0{one[1]}\0" : $"options\0-c role={one[1]}\0"));
 
+    public bool IsPooled => isPooled;
+
+    public bool IsJoined { get; private set; } = !isPooled;
+
     /// <summary>A write that records the connection's state.</summary>
-    public string Insert => $"INSERT INTO public.facts VALUES ('{id}', {random.Next()}, {State})";
+    public string Insert =>
+        $"INSERT INTO public.facts VALUES ('{id}{(IsJoined ? "" : " outside")}', {random.Next()}, {State})";
+
+    public byte[] Move(string token)
+    {
+        (IsJoined, _hasUnnamed) = (token != "", false);
+        return Single($"SET ccr_transaction = '{token}'");
+    }
 
     /// <summary>One exchange. Outside BEGIN it has either no effect or no error.</summary>
     public byte[] Next(char status)
@@ -44,6 +55,7 @@ internal sealed class SessionScript(Random random, int connection, string id)
                 return Single(MayFail(status, name));
             case 8:
                 string prepared = name == "s1" ? Certain() : Pick("BEGIN", "SELECT 1");
+                prepared = isPooled && prepared.StartsWith('I') ? $"SELECT {State}" : prepared;
                 return [.. Message('P', $"{name}\0{prepared}\0\0\0"), .. Sync];
             case 9 or 10:
                 return [.. Message('B', $"\0{name}\0\0\0\0\0\0\0"), .. Message('E', "\0\0\0\0\0"), .. Sync];
@@ -78,8 +90,13 @@ internal sealed class SessionScript(Random random, int connection, string id)
 
     private string Pick(params string[] texts) => texts[random.Next(texts.Length)];
 
-    /// <summary>Held cursors and locks differ between connections, because a shared one makes them wait.</summary>
-    private string MayFail(char status, string name) => Pick(
+    /// <summary>
+    /// Held cursors and locks differ between connections, because a shared one makes them wait. They do not follow a
+    /// join.
+    /// </summary>
+    private string MayFail(char status, string name) => isPooled ? Pick(
+        $"PREPARE {name} AS SELECT {random.Next()}", "EXECUTE s1", $"DEALLOCATE {name}", "DEALLOCATE ALL", "SELECT 1/0",
+        "SET TimeZone = 'nowhere'") : Pick(
         $"PREPARE {name} AS SELECT {random.Next()}", "EXECUTE s1", $"DEALLOCATE {name}", "DEALLOCATE ALL",
         $"DECLARE h{connection} CURSOR WITH HOLD FOR SELECT generate_series(1, 9)", $"FETCH 2 FROM h{connection}",
         $"CLOSE h{connection}", "FETCH c", "SELECT 1/0", "SET TimeZone = 'nowhere'",

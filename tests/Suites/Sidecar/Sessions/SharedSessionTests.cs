@@ -87,6 +87,12 @@ public sealed class SharedSessionTests(Servers servers) : SidecarTest(servers)
     [InlineData("SELECT set_config('default_transaction_read_only', 'on', false)", "read-only")]
     [InlineData("SELECT set_config('app.' || 'tenant', 'a', false)", "cannot follow")]
     [InlineData("SAVEPOINT a", "own BEGIN")]
+    [InlineData("SET SESSION CHARACTERISTICS AS TRANSACTION READ ONLY", "read-only")]
+    [InlineData("SELECT 1; SET default_transaction_isolation TO 'serializable'", "isolation level")]
+    [InlineData(
+        "LOCK ledger; SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL SERIALIZABLE", "isolation level")]
+    [InlineData("SELECT pg_advisory_lock(1), pg_advisory_unlock(1)", "before the real commit")]
+    [InlineData("DO $$BEGIN PERFORM pg_advisory_lock(1); PERFORM pg_advisory_unlock_all(); END$$", "before the real")]
     [InlineData(@"SET standard_conforming_strings = off; SELECT '\''; COMMIT; --'", "query of their own")]
     public async Task What_the_sidecar_cannot_follow_is_refused(string sql, string cause)
     {

@@ -3,7 +3,7 @@ namespace Ccr.Sidecar;
 /// <summary>The types of a driver's messages, by their names in PostgreSQL's manual.</summary>
 internal static class Frontend
 {
-    public const char Query = 'Q', FunctionCall = 'F', Terminate = 'X';
+    public const char Query = 'Q', FunctionCall = 'F', Terminate = 'X', Password = 'p';
     public const char Parse = 'P', Bind = 'B', Describe = 'D', Execute = 'E', Close = 'C', Flush = 'H', Sync = 'S';
     public const char CopyData = 'd', CopyDone = 'c', CopyFail = 'f';
 

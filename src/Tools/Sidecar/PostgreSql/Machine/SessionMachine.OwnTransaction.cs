@@ -18,7 +18,7 @@ internal sealed partial class SessionMachine
     /// <summary>True between the driver's own BEGIN and its end.</summary>
     public bool IsInOwnTransaction => _savepoints.Count > 0;
 
-    private bool MustEndImplicitTransaction => HasTurn && !IsInOwnTransaction && !HasFailed
+    private bool MustEndImplicitTransaction => HasTurn && !IsHome && !IsInOwnTransaction && !HasFailed
         && (!_settings.Locals.IsEmpty || _portals.Count > (_portals.ContainsKey("") ? 1 : 0));
 
     private IEnumerable<Step> RunOwn(SqlStatement statement)
@@ -36,6 +36,9 @@ internal sealed partial class SessionMachine
             yield return Reject(
                 SqlStatement.EndsTransaction, "ROLLBACK cannot undo the statements that a pipeline has before BEGIN.");
         }
+
+        yield return new(RaiseLevel(statement.Level));
+        _isOwnReadOnly = statement.IsReadOnly || (_isOwnReadOnly && IsInOwnTransaction);
 
         // The server ends READ ONLY with the savepoint.
         switch (statement.Kind, IsInOwnTransaction)
@@ -57,6 +60,10 @@ internal sealed partial class SessionMachine
                 break;
             case (SqlKind.DiscardAll, _):
                 yield return IsInOwnTransaction ? Ask(statement.Text) : new(Discard()); // the server rejects the first
+                break;
+            case (SqlKind.Join, _):
+                yield return Reject(
+                    SqlStatement.NotSupported, "Only a connection with an ordinary user can set ccr_transaction.");
                 break;
             default:
                 Warn(true, "25P01", $"{statement.Text} has no effect without the driver's own BEGIN.");
@@ -134,7 +141,8 @@ internal sealed partial class SessionMachine
     private void AddReady()
     {
         ReportParameters();
-        char status = !IsInOwnTransaction ? Backend.Idle
+        char status = IsHome ? _status
+            : !IsInOwnTransaction || IsDetached ? Backend.Idle
             : HasFailed ? Backend.InFailedTransaction
             : Backend.InTransaction;
         ToProgram.Add(Backend.ReadyForQuery, [(byte)status]);

@@ -58,8 +58,8 @@ internal sealed partial class SessionMachine
     private int TakeHead(ReadOnlySpan<byte> input)
     {
         _holds &= AwaitsServer;
-        if (_holds || (IsInScript && !_isCopying) || WantsTurn || _phase is Phase.Starting or Phase.Closing
-            || input.Length < MessageBuffer.HeaderBytes)
+        if (_holds || (IsInScript && !_isCopying) || WantsTurn || NextToken is not null
+            || _phase is Phase.Starting or Phase.Closing || input.Length < MessageBuffer.HeaderBytes)
         {
             return 0;
         }
@@ -76,7 +76,8 @@ internal sealed partial class SessionMachine
 
         // A message that will be dropped is not collected first.
         string? tooLarge = !hasSql || _skips || IsDetached ? null : WhyTooLarge(length);
-        bool isRefused = _skips || IsDetached || tooLarge is not null;
+        bool isRefused = _skips || tooLarge is not null
+            || (IsDetached && (_home is null || length > SidecarLimits.ShortMessageBytes));
         int head = MessageBuffer.HeaderBytes + (isRefused ? 0 : (int)Math.Min(length, inspected));
         if (input.Length < head)
         {
@@ -86,7 +87,7 @@ internal sealed partial class SessionMachine
 
         Verdict verdict = type == Frontend.Terminate ? Terminate()
             : _skips && type != Frontend.Sync ? Verdict.Drop
-            : IsDetached ? AnswerDetached(type)
+            : IsDetached && (isRefused || !NeedsNoSession(type, input[..head])) ? AnswerDetached(type)
             : _isCopying ? JudgeInCopy(type)
             : tooLarge is not null ? RefuseInOrder(LimitCode, tooLarge)
             : Judge(type, input[..head]);
@@ -180,7 +181,7 @@ internal sealed partial class SessionMachine
                 return _isSynced ? Verdict.Drop : Verdict.Pass;
             case Frontend.CopyData or Frontend.CopyDone or Frontend.CopyFail:
                 return Verdict.Drop; // the rest of a COPY that has failed
-            case not Frontend.Close when !HasTurn:
+            case var _ when !HasTurn && !NeedsNoSession(type, message):
                 return AskForTurn();
             case Frontend.FunctionCall:
                 (_exchange, _session.HasSnapshot) = (default, true);
@@ -197,7 +198,7 @@ internal sealed partial class SessionMachine
 
         return (type, first) switch
         {
-            (Frontend.Query, _) when rest.IsEmpty => Query(first),
+            (Frontend.Query, _) when rest.IsEmpty => IsHome ? QueryAtHome(first) : Query(first),
             (Frontend.Parse, { Length: <= SidecarLimits.ShortMessageBytes }) => Parse(first, second, body),
             (Frontend.Bind, _) => Bind(first, second, rest),
             (Frontend.Execute, _) => Execute(first, message),
@@ -206,6 +207,9 @@ internal sealed partial class SessionMachine
             _ => Malformed(),
         };
     }
+
+    private bool NeedsNoSession(char type, ReadOnlySpan<byte> message) =>
+        type == Frontend.Close || IsOfJoin(type, message[MessageBuffer.HeaderBytes..]);
 
     private Verdict Pass(Request request)
     {

@@ -121,7 +121,7 @@ internal sealed partial class SessionMachine
             }
 
             Request request = new(Frontend.Query, Sender.Part, Name: "") { IsWork = statement.IsWork };
-            yield return new(Perform(statement, text, isAlone: parts.Count == 1, () => Send(request, text + "\0")));
+            yield return new(Perform(statement, isAlone: parts.Count == 1, () => Send(request, text + "\0")));
         }
 
         if (MustEndImplicitTransaction)
@@ -131,7 +131,7 @@ internal sealed partial class SessionMachine
     }
 
     private IEnumerable<Step> RunPortal(byte[] execute, SqlStatement statement) =>
-        Perform(statement, statement.Text, isAlone: true, () =>
+        Perform(statement, isAlone: true, () =>
         {
             Expect(new(Frontend.Execute, Sender.Program) { IsWork = statement.IsWork });
             ToServer.Write(execute);
@@ -140,10 +140,9 @@ internal sealed partial class SessionMachine
         });
 
     /// <param name="statement">One statement, or several plain ones.</param>
-    /// <param name="sql">The text, if the statement is a PREPARE.</param>
     /// <param name="isAlone">False if its query has other statements.</param>
     /// <param name="send">Sends it to the server.</param>
-    private IEnumerable<Step> Perform(SqlStatement statement, string sql, bool isAlone, Action send)
+    private IEnumerable<Step> Perform(SqlStatement statement, bool isAlone, Action send)
     {
         if (!statement.IsForServer)
         {
@@ -151,13 +150,8 @@ internal sealed partial class SessionMachine
             yield break;
         }
 
-        if (statement is { Kind: SqlKind.Prepare or SqlKind.Execute or SqlKind.Deallocate, Name: [_, ..] name })
-        {
-            Provide(name, needsDefinition: statement.Kind == SqlKind.Execute);
-            yield return Ask();
-        }
-
-        sql = statement.Kind == SqlKind.Execute ? MeaningOf(statement).Text : sql;
+        ProvideNamed(statement);
+        yield return Ask();
         statement = MeaningOf(statement);
         SqlEffects effects = EffectsOf(statement);
         if ((statement.IsForServer ? RejectionOfSavepoint(statement) ?? RejectionOf(effects) : SqlStatement.Ending)
@@ -166,7 +160,7 @@ internal sealed partial class SessionMachine
             yield return Reject(rejected.Code, rejected.Text);
         }
 
-        _session.HasSnapshot |= statement.TakesSnapshot;
+        _session.Note(statement);
         _session.HasLocks |= effects.Locks > 0;
         yield return effects.Unlocks > 0 || effects.UnlocksAll ? KeepLocks() : default;
         if (statement.Kind == SqlKind.Set && effects.Changes is [{ IsLocal: true }] && isAlone
@@ -177,7 +171,7 @@ internal sealed partial class SessionMachine
 
         send();
         yield return default;
-        NoteNames(statement, sql, isAlone);
+        NoteNames(statement, isAlone);
         yield return new(NoteSettings(statement, effects));
         yield return new(NoteLocks(statement, effects));
     }
@@ -193,23 +187,15 @@ internal sealed partial class SessionMachine
         statement.Kind == SqlKind.Prepare ? SqlEffects.None : MeaningOf(statement).Effects;
 
     /// <summary>Follows a statement that has created or removed a savepoint, a statement or a cursor.</summary>
-    private void NoteNames(SqlStatement statement, string sql, bool isAlone)
+    private void NoteNames(SqlStatement statement, bool isAlone)
     {
         switch (statement.Kind, statement.Name)
         {
             case (SqlKind.Savepoint or SqlKind.Release or SqlKind.RollbackTo, string name):
                 NoteSavepoint(statement.Kind, name);
                 break;
-            case (SqlKind.Prepare, string name):
-                SqlStatement meaning = SqlStatement.Plain with { Effects = statement.Effects };
-                SetStatement(name, new(meaning, Encoding.Latin1.GetBytes(sql), isSql: true));
-                break;
-            case (SqlKind.Deallocate, string name):
-                SetStatement(name, null);
-                break;
-            case (SqlKind.Deallocate, null):
-                _statements.RemoveNamed();
-                _session.Statements.RemoveNamed();
+            case (SqlKind.Prepare or SqlKind.Deallocate, _):
+                NotePrepared(statement);
                 break;
             case (SqlKind.Declare, string name):
                 // A server has no cursor outside BEGIN. The sidecar keeps such a one as if it were held.
@@ -219,12 +205,6 @@ internal sealed partial class SessionMachine
                 ForgetCursor(name);
                 break;
         }
-    }
-
-    private void SetStatement(string name, PreparedStatement? statement)
-    {
-        _statements.Set(name, statement);
-        _session.Statements.Set(name, statement);
     }
 
     /// <param name="Inner">A script to run first. Without one, the step waits for the server's responses.</param>

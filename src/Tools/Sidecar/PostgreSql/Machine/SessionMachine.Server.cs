@@ -58,7 +58,9 @@ internal sealed partial class SessionMachine
         }
 
         bool isOpen = !IsFinished;
-        bool passes = Receive(type, input[MessageBuffer.HeaderBytes..head], request) && isOpen;
+        bool isForeign = _session.ForeignResponses > 0 && type is not (Backend.ErrorResponse or Backend.NoticeResponse);
+        _session.ForeignResponses -= isForeign && type != Backend.ParameterStatus ? 1 : 0;
+        bool passes = !isForeign && Receive(type, input[MessageBuffer.HeaderBytes..head], request) && isOpen;
         ToProgram.Write(passes ? input[..head] : default);
         _serverRest = new((int)length - (head - MessageBuffer.HeaderBytes), passes);
         return head;
@@ -70,7 +72,7 @@ internal sealed partial class SessionMachine
         switch (type)
         {
             case Backend.NoticeResponse or Backend.NotificationResponse:
-                return request.IsOfProgram;
+                return request.IsOfProgram || (IsHome && type == Backend.NotificationResponse);
             case Backend.ParameterStatus:
                 ReceiveParameter(body, request.Sender);
                 return false;
@@ -80,7 +82,7 @@ internal sealed partial class SessionMachine
                 ReceiveReady(body, request);
                 return false;
             case Backend.CommandComplete
-                when body.SequenceEqual("COMMIT\0"u8) || body.SequenceEqual("PREPARE TRANSACTION\0"u8):
+                when !IsHome && (body.SequenceEqual("COMMIT\0"u8) || body.SequenceEqual("PREPARE TRANSACTION\0"u8)):
                 EndBranch();
                 return false;
             case Backend.DataRow when request is { IsOfProgram: false, Type: Frontend.Execute }:
@@ -95,6 +97,12 @@ internal sealed partial class SessionMachine
         {
             Break(Unexpected);
             return false;
+        }
+
+        if (type is Backend.CommandComplete or Backend.PortalSuspended
+            && request.Notes?.TryDequeue(out SqlStatement? completed) == true)
+        {
+            NoteAtHome(completed);
         }
 
         HasGoneOn |= type == Backend.CommandComplete && request.IsWork;
@@ -128,7 +136,7 @@ internal sealed partial class SessionMachine
         bool isConsequence = error.Code == ServerError.InFailedTransaction;
         Error = isConsequence ? Error ?? error : error;
         (_isCopying, _hasScriptFailed, HasGoneOn, HasFailed) = (false, true, false, true);
-        if (error.EndsSession || request.Type == NoRequest)
+        if (error.EndsSession || request.Type == NoRequest || _session.ForeignResponses > 0)
         {
             IsFinished = true;
             Break("The database has ended the session.");
@@ -167,12 +175,12 @@ internal sealed partial class SessionMachine
 
     private void ReceiveReady(ReadOnlySpan<byte> body, Request request)
     {
-        if (body is [(byte)Backend.Idle])
+        if (body is [(byte)Backend.Idle] && !IsHome)
         {
             EndBranch();
         }
         else if (!request.EndsWithReady
-            || body is not [(byte)Backend.InTransaction or (byte)Backend.InFailedTransaction])
+            || body is not [(byte)Backend.Idle or (byte)Backend.InTransaction or (byte)Backend.InFailedTransaction])
         {
             Break(Unexpected);
         }
@@ -181,6 +189,12 @@ internal sealed partial class SessionMachine
             Confirm(request);
             Dequeue();
             (HasFailed, _isCopying) = (body[0] == Backend.InFailedTransaction, false);
+            _status = IsHome ? (char)body[0] : _status;
+            if (IsHome && _status == Backend.Idle && !AwaitsServer && !_exchange.HasBound)
+            {
+                _portals.Clear();
+            }
+
             if (request.Sender == Sender.Program && !IsFinished)
             {
                 AddReady();

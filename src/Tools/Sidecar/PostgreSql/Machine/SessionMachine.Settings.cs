@@ -19,7 +19,8 @@ internal sealed partial class SessionMachine
     private IEnumerable<string> ApplySettings()
     {
         _session.HasRole |= _settings.HasRole;
-        return Restore(_settings.Values.Keys);
+        return Restore(_settings.Values.Where(one => _session.Parameters.GetValueOrDefault(one.Key) != one.Value)
+            .Select(static one => one.Key));
     }
 
     private IEnumerable<string> Restore(IEnumerable<string> names) => SettingSql.InOrder(names).Select(name =>
@@ -38,6 +39,15 @@ internal sealed partial class SessionMachine
                 SqlStatement.NotSupported,
                 "The sidecar cannot follow this set_config. Give its first and its third argument as constants or "
                 + "parameters.")
+        : effects.Locks > 0 && (effects.Unlocks > 0 || effects.UnlocksAll)
+            ? SqlStatement.Reject(
+                SqlStatement.NotSupported,
+                "This statement would release an advisory lock before the real commit. Use pg_advisory_xact_lock, or "
+                + "unlock in a statement of its own.")
+        : effects.Unlocks > _locks && _home is { Locks: > 0 }
+            ? SqlStatement.Reject(
+                SqlStatement.NotSupported,
+                "This connection has taken its advisory lock before it joined. Unlock after the transaction.")
         : effects.Locks > 0 && _session.HasPooler
             ? SqlStatement.Reject(
                 SqlStatement.NotSupported,
@@ -110,13 +120,11 @@ internal sealed partial class SessionMachine
             value = _rows is [{ } hex] ? Encoding.Latin1.GetString(Convert.FromHexString(hex)) : null;
         }
 
-        if (SettingReader.Judge(name, value, _session.Level) is { Kind: SqlKind.Rejected } rejected)
-        {
-            yield return Reject(rejected.Code, rejected.Text);
-        }
-
         _settings = _settings.With(name, value);
         _session.HasRole |= _settings.HasRole;
+        yield return RejectionOfDefaults() is { } rejected
+            ? Reject(rejected.Code, rejected.Text)
+            : new(RaiseLevel(DefaultLevel));
     }
 
     /// <param name="Values">The values that outlast the connection's own transaction, by names in lower case.</param>

@@ -19,9 +19,10 @@ internal sealed partial class SessionMachine
     private string SessionName => _session.Parameters.GetValueOrDefault(SettingSql.ApplicationName, "");
 
     /// <summary>In these encodings a character can end with the byte of a backslash, which misleads the scan.</summary>
-    private string? EncodingProblem =>
-        ClientEncoding is "SJIS" or "SHIFT_JIS_2004" or "BIG5" or "GBK" or "UHC" or "GB18030" or "JOHAB"
-            ? $"The sidecar does not support the client encoding {ClientEncoding}. Use UTF8."
+    private SqlStatement? RejectionOfEncoding =>
+        !IsHome && ClientEncoding is "SJIS" or "SHIFT_JIS_2004" or "BIG5" or "GBK" or "UHC" or "GB18030" or "JOHAB"
+            ? SqlStatement.Reject(
+                SqlStatement.NotSupported, $"A transaction cannot have the client encoding {ClientEncoding}. Use UTF8.")
             : null;
 
     /// <summary>PostgreSQL ignores case and punctuation in the name of an encoding.</summary>
@@ -34,13 +35,7 @@ internal sealed partial class SessionMachine
         foreach ((string given, string value) in _start.Settings)
         {
             string name = SettingSql.Canonical(given);
-            if (SettingReader.Judge(name, value, _session.Level) is { Kind: SqlKind.Rejected } rejected)
-            {
-                Refuse(SqlStatement.NotSupported, rejected.Text);
-                Advance();
-                return;
-            }
-
+            name = name is "transaction_isolation" or "transaction_read_only" ? $"default_{name}" : name;
             if (SettingSql.Follows(name) && _parameters.GetValueOrDefault(name)
                 != (name == SettingSql.ClientEncoding ? EncodingOf(value) : value))
             {
@@ -76,9 +71,9 @@ internal sealed partial class SessionMachine
         {
             Stop(Error!.Code, $"A startup parameter was not set: {Error.Message}");
         }
-        else if (EncodingProblem is { } problem)
+        else if (RejectionOfEncoding is { } rejected)
         {
-            Refuse(SqlStatement.NotSupported, problem);
+            Refuse(rejected.Code, rejected.Text);
         }
 
         if (IsClosed)
@@ -86,7 +81,11 @@ internal sealed partial class SessionMachine
             return;
         }
 
-        _parameters[SettingSql.ApplicationName] = _start.Settings.GetValueOrDefault(SettingSql.ApplicationName, "");
+        if (!IsHome)
+        {
+            _parameters[SettingSql.ApplicationName] = _start.Settings.GetValueOrDefault(SettingSql.ApplicationName, "");
+        }
+
         ToProgram.Add(Backend.Authentication, "\0\0\0\0");
         foreach ((string name, string value) in _parameters)
         {
@@ -106,17 +105,28 @@ internal sealed partial class SessionMachine
             return;
         }
 
-        _hasOtherName = name == SettingSql.ApplicationName ? value != SessionName : _hasOtherName;
-        if (sender != Sender.Sidecar && !(name == SettingSql.ApplicationName && !_hasOtherName))
+        bool isName = name == SettingSql.ApplicationName && !IsHome;
+        _hasOtherName = isName ? value != SessionName : _hasOtherName;
+        if ((sender == Sender.Sidecar && !IsHome) || (isName && !_hasOtherName))
         {
-            _told.TryAdd(name, _parameters.GetValueOrDefault(name));
-            _parameters[name] = value;
+            return;
+        }
 
-            // A function may have changed it.
-            if ((EncodingProblem ?? SettingReader.Judge(name, value, _session.Level)?.Text) is { } problem)
-            {
-                Refuse(SqlStatement.NotSupported, problem);
-            }
+        _told.TryAdd(name, _parameters.GetValueOrDefault(name));
+        _parameters[name] = value;
+
+        // A function may have changed it.
+        if (IsHome)
+        {
+            _home!.Changed.UnionWith(Reported.Intersect([SettingSql.Canonical(name)]));
+        }
+        else if (name == "default_transaction_read_only" && SettingReader.IsOn(value))
+        {
+            Refuse(SqlStatement.NotSupported, ReadOnlySession.Text);
+        }
+        else if (RejectionOfEncoding is { } rejected)
+        {
+            Refuse(rejected.Code, rejected.Text);
         }
     }
 

@@ -33,12 +33,12 @@ internal sealed partial class SessionMachine
 
     private SqlStatement Classify(string sql)
     {
-        SqlStatement statement = SqlStatement.Of(sql, HasStandardStrings, _session.Level);
+        SqlStatement statement = SqlStatement.Of(sql, HasStandardStrings);
 
         // A function in a pipeline may have changed what a backslash means. The server reports that later.
         bool isInDoubt = (AwaitsServer || !_isSynced) && sql.Contains('\\', StringComparison.Ordinal);
-        return isInDoubt && statement.IsForServer
-            && SqlStatement.Of(sql, !HasStandardStrings, _session.Level) is { IsForServer: false } other
+        return isInDoubt && !IsHome && statement.IsForServer
+            && SqlStatement.Of(sql, !HasStandardStrings) is { IsForServer: false } other
                 ? other
                 : statement;
     }
@@ -46,6 +46,11 @@ internal sealed partial class SessionMachine
     /// <summary>Returns true if the message cannot be handled now, or at all.</summary>
     private bool IsHeldBack(SqlStatement statement, bool needsQuiet)
     {
+        if (IsHome)
+        {
+            return needsQuiet && MustWait();
+        }
+
         if (statement.Kind == SqlKind.Rejected)
         {
             RefuseInOrder(statement.Code, statement.Text);
@@ -58,6 +63,11 @@ internal sealed partial class SessionMachine
     private Verdict Query(string sql)
     {
         SqlStatement statement = Classify(sql);
+        if (IsWithoutSession(statement))
+        {
+            return QueryWithoutSession(statement);
+        }
+
         bool passes = statement.IsPlain && !MustEndImplicitTransaction;
         if (IsHeldBack(statement, needsQuiet: !passes))
         {
@@ -69,7 +79,7 @@ internal sealed partial class SessionMachine
         if (passes)
         {
             _exchange = default;
-            _session.HasSnapshot |= statement.TakesSnapshot;
+            _session.Note(statement);
             return Pass(new(Frontend.Query, Sender.Program, Name: "") { IsWork = statement.IsWork });
         }
 
@@ -78,29 +88,38 @@ internal sealed partial class SessionMachine
         return Verdict.Drop;
     }
 
-    private Verdict Parse(string name, string sql, ReadOnlySpan<byte> body)
+    private bool IsWithoutSession(SqlStatement statement) =>
+        IsDetached || (statement.Kind == SqlKind.Join && _home is not null);
+
+    private Verdict QueryWithoutSession(SqlStatement statement)
     {
-        SqlStatement statement = Classify(sql);
-        statement = statement.Kind switch
-        {
-            SqlKind.Several => SqlStatement.Plain, // the server rejects it
-            SqlKind.Prepare => statement with { Text = sql },
-            _ => statement,
-        };
-        bool isTaken = name != "" && _statements[name] is not null;
-        if (IsHeldBack(statement, needsQuiet: !statement.IsForServer))
+        if (MustWait())
         {
             return Verdict.Wait;
         }
 
-        if (_statements.Count + _portals.Count >= SidecarLimits.Names)
+        RunWithoutSession(statement, isQuery: true);
+        return Verdict.Drop;
+    }
+
+    private Verdict Parse(string name, string sql, ReadOnlySpan<byte> body)
+    {
+        SqlStatement statement = Classify(sql);
+        statement = statement.Kind == SqlKind.Several ? SqlStatement.Plain : statement; // the server rejects it
+        bool isTaken = name != "" && _statements[name] is not null;
+        if (IsHeldBack(statement, needsQuiet: !Passes(statement)))
+        {
+            return Verdict.Wait;
+        }
+
+        if (name != "" && _statements.Count + _portals.Count >= SidecarLimits.Names)
         {
             return RefuseTooMany();
         }
 
-        _exchange.IsIncomplete = true;
+        _exchange.IsIncomplete |= !IsWithoutSession(statement);
         PreparedStatement prepared = new(statement, body.ToArray());
-        if (!statement.IsForServer && !isTaken)
+        if (!Passes(statement) && !(isTaken && HasTurn))
         {
             _statements.Set(name, prepared);
             ToProgram.Add(Backend.ParseComplete);
@@ -112,21 +131,21 @@ internal sealed partial class SessionMachine
             Provide(name, needsDefinition: false); // the server rejects a name that is taken
         }
 
-        if (!statement.IsForServer)
+        if (!Passes(statement))
         {
             Send(new(Frontend.Parse, Sender.Own), $"{name}\0\0\0\0");
             return Verdict.Drop;
         }
 
         ProvideExecuted(statement);
-        _session.HasSnapshot |= statement.TakesSnapshot;
+        _session.Note(statement);
         return Pass(new(Frontend.Parse, Sender.Program, name, prepared));
     }
 
     private Verdict Bind(string portal, string name, ReadOnlySpan<byte> rest)
     {
         SqlStatement statement = _statements[name]?.Meaning ?? SqlStatement.Plain;
-        if (IsHeldBack(statement, needsQuiet: !statement.IsForServer))
+        if (IsHeldBack(statement, needsQuiet: !Passes(statement)))
         {
             return Verdict.Wait;
         }
@@ -136,11 +155,11 @@ internal sealed partial class SessionMachine
             return RefuseTooMany();
         }
 
-        _exchange = _exchange with { IsIncomplete = true, HasBound = true };
+        _exchange = IsWithoutSession(statement) ? _exchange : _exchange with { IsIncomplete = true, HasBound = true };
         _portals[portal] = statement is { Effects.Changes.Count: > 0, Kind: not SqlKind.Prepare }
             ? statement with { Effects = statement.Effects.With(ParametersOf(rest)) }
             : statement;
-        if (!statement.IsForServer)
+        if (!Passes(statement))
         {
             ToProgram.Add(Backend.BindComplete);
             return Verdict.Drop;
@@ -148,7 +167,7 @@ internal sealed partial class SessionMachine
 
         ProvideExecuted(statement);
         Provide(name, needsDefinition: true);
-        _session.HasSnapshot |= statement.TakesSnapshot;
+        _session.Note(statement);
         return Pass(new(Frontend.Bind, Sender.Program));
     }
 
@@ -158,19 +177,31 @@ internal sealed partial class SessionMachine
     private Verdict Execute(string portal, ReadOnlySpan<byte> message)
     {
         SqlStatement statement = _portals.GetValueOrDefault(portal, SqlStatement.Plain);
-        if (!statement.IsPlain && MustWait())
+        bool passes = IsHome ? Passes(statement) : statement.IsPlain;
+        if (!passes && MustWait())
         {
             return Verdict.Wait;
         }
 
-        _exchange = new(IsIncomplete: false, HasBound: true, _exchange.HasExecuted || statement.IsPlain);
-        if (!statement.IsPlain)
+        if (IsWithoutSession(statement))
+        {
+            RunWithoutSession(statement, isQuery: false);
+            return Verdict.Drop;
+        }
+
+        _exchange = new(IsIncomplete: false, HasBound: true, _exchange.HasExecuted || passes);
+        if (!passes)
         {
             Run(RunPortal(message.ToArray(), statement), static _ => { });
             return Verdict.Drop;
         }
 
-        Expect(new(Frontend.Execute, Sender.Program) { IsWork = statement.IsWork });
+        ProvideNamed(statement);
+        Expect(new(Frontend.Execute, Sender.Program)
+        {
+            IsWork = statement.IsWork,
+            Notes = statement.IsPlain ? null : new([statement]),
+        });
         if (statement.Kind != SqlKind.Copy)
         {
             return Verdict.Pass;
@@ -185,7 +216,7 @@ internal sealed partial class SessionMachine
     /// <summary>Handles Describe and Close of a prepared statement.</summary>
     private Verdict OfStatement(char type, string name)
     {
-        if (HasTurn && _statements[name] is not { Meaning.IsForServer: false })
+        if (HasTurn && Passes(_statements[name]?.Meaning ?? SqlStatement.Plain))
         {
             if (type == Frontend.Describe)
             {
@@ -222,7 +253,7 @@ internal sealed partial class SessionMachine
             return AskForTurn();
         }
 
-        bool passes = HasTurn && _portals.GetValueOrDefault(name, SqlStatement.Plain).IsForServer
+        bool passes = HasTurn && Passes(_portals.GetValueOrDefault(name, SqlStatement.Plain))
             && !(type == Frontend.Close && IsCursorOfOther(name));
         if (!passes && MustWait())
         {
@@ -241,6 +272,19 @@ internal sealed partial class SessionMachine
 
         ToProgram.Add(type == Frontend.Close ? Backend.CloseComplete : Backend.NoData);
         return Verdict.Drop;
+    }
+
+    private static string? NameOfPrepared(SqlStatement statement) =>
+        statement is { Kind: SqlKind.Prepare or SqlKind.Execute or SqlKind.Deallocate, Name: [_, ..] name }
+            ? name
+            : null;
+
+    private void ProvideNamed(SqlStatement statement)
+    {
+        if (NameOfPrepared(statement) is { } name)
+        {
+            Provide(name, needsDefinition: statement.Kind == SqlKind.Execute);
+        }
     }
 
     /// <summary>Already Parse and Bind of an EXECUTE look for its statement, to see whether it returns rows.</summary>
@@ -273,7 +317,7 @@ internal sealed partial class SessionMachine
             return;
         }
 
-        if (!needsDefinition || !wanted.Meaning.IsForServer)
+        if (!needsDefinition || !Passes(wanted.Meaning))
         {
             Send(new(Frontend.Parse, Sender.Own, name, PreparedStatement.Foreign), $"{name}\0\0\0\0");
         }

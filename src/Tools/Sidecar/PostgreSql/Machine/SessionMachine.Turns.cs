@@ -1,3 +1,5 @@
+using Ccr.Client;
+
 namespace Ccr.Sidecar;
 
 /// <content>
@@ -20,18 +22,23 @@ internal sealed partial class SessionMachine
     public string? BlockedBecause { get; private set; }
 
     /// <summary>Gives the session this connection's state. That costs no round trip of its own.</summary>
-    public void TakeTurn()
+    public void TakeTurn(SharedSession session)
     {
-        (HasTurn, WantsTurn) = (true, false);
-        if (_phase == Phase.Starting)
+        (_session, HasTurn, WantsTurn) = (session, true, false);
+        if (session.User != this && (RejectionOfDefaults() ?? RejectionOfEncoding) is { } rejected)
+        {
+            Refuse(SqlStatement.NotSupported, rejected.Text);
+        }
+        else if (_phase == Phase.Starting)
         {
             Run(ApplyStartup(), Greet);
-            Advance();
         }
         else
         {
             Ask(Sender.Sidecar, Adopt());
         }
+
+        Advance();
     }
 
     /// <summary>Returns true if it has given its turn up.</summary>
@@ -43,9 +50,9 @@ internal sealed partial class SessionMachine
     }
 
     /// <summary>The connection gets no further turn. Its statements get this error.</summary>
-    public void GiveUp(string why)
+    public void GiveUp(string why, string? code = null)
     {
-        Stop(EndedCode, why);
+        Stop(code ?? EndedCode, why);
         Advance();
     }
 
@@ -65,6 +72,7 @@ internal sealed partial class SessionMachine
         if (last != this)
         {
             _session.Statements.Set("", PreparedStatement.Foreign);
+            statements.AddRange(_session.Level.Satisfies(DefaultLevel) ? [] : _session.BeginAgain(DefaultLevel));
             statements.AddRange(last is null ? [] : Clean());
             statements.AddRange(ApplySettings());
         }
@@ -123,7 +131,7 @@ internal sealed partial class SessionMachine
             CloseCursorsOfClosed();
         }
 
-        BlockedBecause = statement.IsPlain ? null : WhyBlocked(statement);
+        BlockedBecause = statement.IsPlain || !HasTurn ? null : WhyBlocked(statement);
         return BlockedBecause is not null;
     }
 

@@ -27,7 +27,9 @@ internal sealed partial class SessionMachine
     private readonly Queue<Request> _requests = [];
 
     private readonly SessionStart _start;
-    private readonly SharedSession _session;
+
+    /// <summary>After a join, it is the branch's only from the first turn on.</summary>
+    private SharedSession _session;
     private (string Code, string Text) _refusal = (EndedCode, Attempt.NotOpen);
     private volatile Phase _phase;
     private Rest _programRest, _serverRest;
@@ -46,6 +48,7 @@ internal sealed partial class SessionMachine
 
     private bool _isCopying;
 
+    /// <summary>Begins a connection whose user name is a token.</summary>
     public SessionMachine(SessionStart start)
     {
         (_start, _session) = (start, start.Session);
@@ -153,14 +156,17 @@ internal sealed partial class SessionMachine
         for (long at = _programRest.Bytes; at < unread.Length;)
         {
             ReadOnlySpan<byte> message = unread[(int)at..];
-            if ((char)message[0] is not (Frontend.Sync or Frontend.Flush or Frontend.Close or Frontend.Terminate))
-            {
-                return true;
-            }
-
-            at += message.Length < MessageBuffer.HeaderBytes
+            long length = message.Length < MessageBuffer.HeaderBytes
                 ? message.Length
                 : 1L + BinaryPrimitives.ReadUInt32BigEndian(message[1..]);
+            if ((char)message[0] is not (Frontend.Sync or Frontend.Flush or Frontend.Close or Frontend.Terminate))
+            {
+                // What follows a join is not for this transaction.
+                return !(length > MessageBuffer.HeaderBytes && length <= message.Length
+                    && IsOfJoin((char)message[0], message[MessageBuffer.HeaderBytes..(int)length]));
+            }
+
+            at += length;
         }
 
         return _exchange.IsIncomplete;
@@ -204,6 +210,7 @@ internal sealed partial class SessionMachine
     {
         if (IsDetached)
         {
+            _ = IsBroken || ContinueScript();
             return;
         }
 
@@ -227,15 +234,17 @@ internal sealed partial class SessionMachine
 
         // The server would ignore a Sync during a COPY, so that Sync waits for the last response. A driver may prepare
         // a statement with only a Flush, and must not keep its turn for that.
-        if (!_isSynced
-            && (IsClosed ? !(_holds && AwaitsServer) : !(AwaitsServer || _holds || _skips || _exchange.HasBound)))
+        if (!_isSynced && !(IsHome && IsFinished) && (IsClosed
+            ? !(_holds && AwaitsServer)
+            : !(IsHome || AwaitsServer || _holds || _skips || _exchange.HasBound)))
         {
             Send(new(Frontend.Sync, Sender.Sidecar));
         }
 
         if (!AwaitsServer && _isSynced && !RestoreName() && IsClosed)
         {
-            _phase = Phase.Detached;
+            (_phase, HasTurn) = (Phase.Detached, false);
+            _heldCursors.Clear();
         }
     }
 
@@ -269,6 +278,9 @@ internal sealed partial class SessionMachine
     {
         /// <inheritdoc cref="SqlStatement.IsWork"/>
         public bool IsWork { get; init; }
+
+        /// <summary>In the connection's own session: the statements that the server has yet to complete.</summary>
+        public Queue<SqlStatement>? Notes { get; init; }
 
         public bool IsOfProgram => Sender is Sender.Program or Sender.Part;
 

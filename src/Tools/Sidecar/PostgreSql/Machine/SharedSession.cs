@@ -12,7 +12,13 @@ internal sealed class SharedSession(
     private static readonly string[] SetByPooler =
         [SettingSql.ApplicationName, SettingSql.ClientEncoding, "datestyle", "timezone", "standard_conforming_strings"];
 
-    public IsolationLevel Level => level;
+    public IsolationLevel Level { get; private set; } = level;
+
+    /// <summary>Tells the branch its new level, and returns the savepoints that Ccr has in it.</summary>
+    public Func<IsolationLevel, IEnumerable<string>> ChangeLevel { get; init; } = static _ => [];
+
+    /// <summary>The responses to Npgsql's own BEGIN, which come before those to the first connection.</summary>
+    public int ForeignResponses { get; set; }
 
     public IReadOnlyDictionary<string, string> Parameters => parameters;
 
@@ -36,11 +42,33 @@ internal sealed class SharedSession(
     /// <summary>Until this is true, no statement of the sidecar may take a snapshot.</summary>
     public bool HasSnapshot { get; set; }
 
+    /// <summary>True once the transaction has anything that a new one would lack.</summary>
+    public bool HasBegun { get => field || HasSnapshot; private set; }
+
     /// <summary>True once a statement may have taken an advisory lock of the session.</summary>
     public bool HasLocks { get; set; }
 
     /// <summary>True once a connection has had a role, which may lack the rights that the commit needs.</summary>
     public bool HasRole { get; set; }
+
+    /// <summary>Call it before the server gets a statement.</summary>
+    public void Note(SqlStatement statement)
+    {
+        HasSnapshot |= statement.TakesSnapshot;
+        HasBegun |= statement.Kind == SqlKind.Lock;
+    }
+
+    /// <summary>The statements that replace an empty transaction. They undo all settings.</summary>
+    public string[] BeginAgain(IsolationLevel stronger)
+    {
+        Level = stronger;
+        string words = stronger == IsolationLevel.Serializable ? "SERIALIZABLE" : "REPEATABLE READ";
+        return
+        [
+            "ROLLBACK AND CHAIN", $"SET TRANSACTION ISOLATION LEVEL {words}",
+            .. ChangeLevel(stronger).Select(name => $"SAVEPOINT {name}"),
+        ];
+    }
 
     /// <summary>
     /// Cleans the session before PREPARE, if that cannot wait until the transaction has ended. Deferred triggers run

@@ -8,6 +8,10 @@ internal abstract record StartupMessage
 {
     private const int CancelCode = 80877102, TlsCode = 80877103, GssCode = 80877104, HeaderBytes = 8;
 
+    public static ReadOnlyMemory<byte> TlsRequest { get; } = Write(TlsCode, default);
+
+    public static byte[] CancelRequest(ReadOnlySpan<byte> key) => Write(CancelCode, key);
+
     /// <summary>Returns null while the message is incomplete.</summary>
     public static StartupMessage? Read(ReadOnlySpan<byte> input, out int length)
     {
@@ -33,6 +37,14 @@ internal abstract record StartupMessage
         };
     }
 
+    private static byte[] Write(int code, ReadOnlySpan<byte> body)
+    {
+        byte[] message = [.. new byte[HeaderBytes], .. body];
+        BinaryPrimitives.WriteInt32BigEndian(message, message.Length);
+        BinaryPrimitives.WriteInt32BigEndian(message.AsSpan(sizeof(int)), code);
+        return message;
+    }
+
     private static StartupMessage ReadLogin(int minorVersion, ReadOnlySpan<byte> body)
     {
         Login login = new(minorVersion);
@@ -47,13 +59,13 @@ internal abstract record StartupMessage
             switch (name)
             {
                 case "user":
-                    login = login with { User = value };
+                    login = login with { User = Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(value)) };
                     break;
                 case "database":
                     login = login with { Database = Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(value)) };
                     break;
                 case "replication" when value is not ("0" or "false" or "off" or "no"):
-                    return new Invalid("A replication connection cannot take part in a transaction.");
+                    return new Invalid("A replication connection must go to the server itself.");
                 case "options" when !TryAddOptions(value, login.Settings):
                     return new Invalid("The startup parameter 'options' may have only -c NAME=VALUE and --NAME=VALUE.");
                 case ['_', 'p', 'q', '_', '.', ..]:
@@ -137,5 +149,12 @@ internal abstract record StartupMessage
 
         /// <summary>The protocol options that the driver asks for. The sidecar has none.</summary>
         public List<string> Extensions { get; } = [];
+
+        /// <summary>The same login for a server, in version 3.0 of the protocol.</summary>
+        public byte[] ToBytes(string database) => Write(3 << 16,
+        [
+            .. Encoding.UTF8.GetBytes($"user\0{User}\0database\0{database}\0"),
+            .. Encoding.Latin1.GetBytes(string.Concat(Settings.Select(one => $"{one.Key}\0{one.Value}\0"))), 0,
+        ]);
     }
 }

@@ -26,6 +26,11 @@ internal sealed class StatementTable
 
     public int Count => _confirmed.Count;
 
+    public IEnumerable<string> Names => _confirmed.Keys.Where(static name => name != "");
+
+    /// <summary>Changes whenever a named statement is removed.</summary>
+    public int Removals { get; private set; }
+
     public long Bytes { get; private set; }
 
     /// <summary>The statement that the next message finds, if the messages before it succeed.</summary>
@@ -37,6 +42,7 @@ internal sealed class StatementTable
     public void Set(string name, PreparedStatement? statement)
     {
         Bytes -= _confirmed.Remove(name, out PreparedStatement? old) ? old.Definition.Length : 0;
+        Removals += old is not null && name != "" ? 1 : 0;
         if (statement is not null)
         {
             _confirmed[name] = statement;
@@ -52,7 +58,7 @@ internal sealed class StatementTable
     {
         PreparedStatement? unnamed = _confirmed.GetValueOrDefault("");
         _confirmed.Clear();
-        Bytes = 0;
+        (Bytes, Removals) = (0, Removals + 1);
         Set("", unnamed);
     }
 }

@@ -8,11 +8,8 @@ internal static class SettingReader
 {
     private static readonly SqlStatement SetTransaction = new(SqlKind.SetTransaction, "SET");
 
-    private static readonly SqlStatement ReadOnlySession = SqlStatement.Reject(
-        SqlStatement.EndsTransaction, "A whole connection cannot be read-only in a transaction. Use BEGIN READ ONLY.");
-
     /// <summary>The scanner is after SET.</summary>
-    public static SqlStatement ReadSet(PostgreSqlScanner words, IsolationLevel level)
+    public static SqlStatement ReadSet(PostgreSqlScanner words)
     {
         string name = TakeSetting(ref words);
         bool isLocal = name == "local";
@@ -25,56 +22,57 @@ internal static class SettingReader
         switch (name)
         {
             case "constraints":
-                return SqlStatement.Inert;
+                return new(SqlKind.Lock);
             case "transaction":
-                return words.Take("SNAPSHOT")
-                    ? SqlStatement.Plain
-                    : TransactionSql.ReadModes(words, SetTransaction, level);
+                return words.Take("SNAPSHOT") ? SqlStatement.Plain : TransactionSql.ReadModes(words, SetTransaction);
             case "characteristics" when words.Take("AS") && words.Take("TRANSACTION"):
-                SqlStatement modes = TransactionSql.ReadModes(
-                    words, Changing("default_transaction_isolation", isLocal, isReset: false), level);
-                return modes.IsReadOnly ? ReadOnlySession : modes;
+                return Changing(
+                    isLocal, isReset: false, "default_transaction_isolation", "default_transaction_read_only");
         }
 
         _ = words.Take("=") || words.Take("TO");
         ReadOnlySpan<char> value = words.Rest.IndexOf(';') is >= 0 and int end ? words.Rest[..end] : words.Rest;
-        bool isReset = words.Take("DEFAULT") || (name == "timezone" && words.Take("LOCAL")) || words.IsAtEnd;
-        return Judge(name, value, level) ?? Changing(name, isLocal, isReset);
-    }
-
-    /// <summary>The scanner is after RESET.</summary>
-    public static SqlStatement ReadReset(PostgreSqlScanner words)
-    {
-        string name = TakeSetting(ref words);
-        return name == "all"
-            ? new(SqlKind.ResetAll)
-            : Changing(name == "session" ? TakeSetting(ref words) : name, isLocal: false, isReset: true);
-    }
-
-    /// <summary>
-    /// Returns the meaning of a value for a mode of transactions, or null. It rejects what the server would accept, and
-    /// ignore for the running transaction.
-    /// </summary>
-    public static SqlStatement? Judge(string name, ReadOnlySpan<char> value, IsolationLevel level)
-    {
-        IsolationLevel asked =
-            value.Contains("serializable", StringComparison.OrdinalIgnoreCase) ? IsolationLevel.Serializable
-            : value.Contains("repeatable", StringComparison.OrdinalIgnoreCase) ? IsolationLevel.RepeatableRead
-            : IsolationLevel.ReadCommitted;
-        bool isOn = value.TrimStart("'\"") is ['t' or 'T' or 'y' or 'Y' or '1', ..] or ['o' or 'O', 'n' or 'N', ..];
+        bool isReset = words.Take("DEFAULT") || (name == "timezone" && words.Take("LOCAL"))
+            || (name == SettingSql.ClientEncoding && words.IsAtEnd);
         return name switch
         {
-            "default_transaction_isolation" => TransactionSql.IfStronger(asked, level),
-            "default_transaction_read_only" when isOn => ReadOnlySession,
-            "transaction_isolation" => TransactionSql.IfStronger(asked, level) ?? SetTransaction,
-            "transaction_read_only" => SetTransaction with { IsReadOnly = isOn },
-            _ => null,
+            SettingSql.Transaction when !isLocal && (isReset || !words.IsAtEnd) =>
+                Joining(isReset ? "" : TokenOf(words)),
+            "transaction_isolation" => SetTransaction with { Level = LevelOf(value) },
+            "transaction_read_only" => SetTransaction with { IsReadOnly = IsOn(value) },
+            _ => Changing(isLocal, isReset, name),
         };
     }
 
-    private static SqlStatement Changing(string name, bool isLocal, bool isReset) => SettingSql.Follows(name)
-        ? new(SqlKind.Set) { Effects = new() { Changes = [SettingChange.Of(name, isLocal, isReset)] } }
-        : SqlStatement.Inert;
+    /// <summary>The scanner is after RESET.</summary>
+    public static SqlStatement ReadReset(PostgreSqlScanner words) => TakeSetting(ref words) switch
+    {
+        "all" => new(SqlKind.ResetAll),
+        SettingSql.Transaction => Joining(""),
+        string name => Changing(isLocal: false, isReset: true, name == "session" ? TakeSetting(ref words) : name),
+    };
+
+    public static IsolationLevel LevelOf(ReadOnlySpan<char> value) =>
+        value.Contains("serializable", StringComparison.OrdinalIgnoreCase) ? IsolationLevel.Serializable
+        : value.Contains("repeatable", StringComparison.OrdinalIgnoreCase) ? IsolationLevel.RepeatableRead
+        : IsolationLevel.ReadCommitted;
+
+    public static bool IsOn(ReadOnlySpan<char> value) =>
+        value.TrimStart("'\"") is ['t' or 'T' or 'y' or 'Y' or '1', ..] or ['o' or 'O', 'n' or 'N', ..];
+
+    /// <summary>Any other value stands for a token that is not open.</summary>
+    private static string TokenOf(PostgreSqlScanner words) =>
+        words.Token is not "'" ? SqlReader.TakeName(ref words)
+        : words.Rest[1..].IndexOf('\'') is >= 0 and int end ? words.Rest.Slice(1, end).ToString()
+        : "'";
+
+    private static SqlStatement Joining(string token) => new(SqlKind.Join, "SET") { Name = token };
+
+    private static SqlStatement Changing(bool isLocal, bool isReset, params string[] names)
+    {
+        SqlEffects effects = new() { Changes = [.. names.Select(name => SettingChange.Of(name, isLocal, isReset))] };
+        return SettingSql.Follows(names[0]) ? new(SqlKind.Set) { Effects = effects } : SqlStatement.Inert;
+    }
 
     /// <summary>Reads a name with dots, or the keywords that stand for a setting.</summary>
     private static string TakeSetting(ref PostgreSqlScanner words)

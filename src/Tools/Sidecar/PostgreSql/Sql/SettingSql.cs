@@ -13,6 +13,9 @@ internal static partial class SettingSql
     public const string ApplicationName = "application_name", ClientEncoding = "client_encoding";
     public const string Role = "role", User = "session_authorization";
 
+    /// <summary>The setting that joins a transaction. It has no dot, so that a real server rejects it.</summary>
+    public const string Transaction = "ccr_transaction";
+
     /// <summary>The server ignores the case of ASCII letters only.</summary>
     public static string Canonical(string name) => string.Create(name.Length, name, static (lower, text) =>
     {
@@ -38,9 +41,9 @@ internal static partial class SettingSql
     public static IEnumerable<string> InOrder(IEnumerable<string> names) =>
         names.OrderBy(static name => name switch { Role => 2, User => 1, _ => 0 });
 
-    /// <summary>The value lasts until the branch ends. Null is the session's default.</summary>
-    public static string Set(string name, string? value) =>
-        $"SET LOCAL {Quoted(name)} = {(value is null ? "DEFAULT" : ValueOf(name, value))}";
+    /// <summary>A local value lasts until the branch ends. Null is the session's default.</summary>
+    public static string Set(string name, string? value, bool isLocal = true) =>
+        $"SET {(isLocal ? "LOCAL " : "")}{Quoted(name)} = {(value is null ? "DEFAULT" : ValueOf(name, value))}";
 
     public static string Show(string name) => $"SHOW {Quoted(name)}";
 

@@ -45,15 +45,11 @@ internal static partial class SqlCalls
             }
         }
 
-        return effects.Changes.Count > ChangesMax
-                ? SqlStatement.Reject("54000", $"A statement may call set_config {ChangesMax} times.")
-            : effects.Locks > 0 && (effects.Unlocks > 0 || effects.UnlocksAll)
-                ? SqlStatement.Reject(
-                    SqlStatement.NotSupported,
-                    "This statement would release an advisory lock before the real commit. Use pg_advisory_xact_lock, "
-                    + "or unlock in a statement of its own.")
-            : effects.IsEmpty ? statement
-            : statement with { Effects = effects };
+        // Calls beyond the limit count as one whose arguments are computed.
+        return effects.IsEmpty ? statement : statement with
+        {
+            Effects = words.IsAtEnd ? effects : effects with { Changes = [new(default, default, default)] },
+        };
     }
 
     private static SqlEffects AddLocks(SqlEffects effects, ReadOnlySpan<char> text)

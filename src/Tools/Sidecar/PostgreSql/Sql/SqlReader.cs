@@ -1,4 +1,3 @@
-using System.Data;
 using System.Text;
 using Ccr.Resources.Xa;
 
@@ -13,9 +12,8 @@ internal static class SqlReader
     private static readonly SqlStatement Copy = new(SqlKind.Copy);
 
     /// <param name="words">A scanner at the statement's first token.</param>
-    /// <param name="level">The isolation level of the branch.</param>
     /// <param name="mayHaveCalls">See <see cref="SqlCalls.MayBeIn"/>.</param>
-    public static SqlStatement Read(PostgreSqlScanner words, IsolationLevel level, bool mayHaveCalls)
+    public static SqlStatement Read(PostgreSqlScanner words, bool mayHaveCalls)
     {
         PostgreSqlScanner start = words;
         if (words.TakeEnding())
@@ -30,16 +28,17 @@ internal static class SqlReader
         SqlStatement statement = first[..length] switch
         {
             "COPY" => Copy,
-            "SHOW" or "LOCK" or "UNLISTEN" => SqlStatement.Inert,
-            "BEGIN" => TransactionSql.ReadBegin(words, "BEGIN", level),
-            "START" when words.Take("TRANSACTION") => TransactionSql.ReadBegin(words, "START TRANSACTION", level),
-            "SET" => SettingReader.ReadSet(words, level),
+            "SHOW" or "UNLISTEN" => SqlStatement.Inert,
+            "LOCK" => new(SqlKind.Lock),
+            "BEGIN" => TransactionSql.ReadBegin(words, "BEGIN"),
+            "START" when words.Take("TRANSACTION") => TransactionSql.ReadBegin(words, "START TRANSACTION"),
+            "SET" => SettingReader.ReadSet(words),
             "RESET" => SettingReader.ReadReset(words),
             "DISCARD" when words.Take("ALL") => new(SqlKind.DiscardAll, "DISCARD ALL"),
             "SAVEPOINT" => new(SqlKind.Savepoint) { Name = LastName(words) },
             "RELEASE" => new(SqlKind.Release) { Name = LastName(words) },
             "ROLLBACK" when !words.Take("PREPARED") => new(SqlKind.RollbackTo) { Name = LastName(words) },
-            "PREPARE" => new(SqlKind.Prepare) { Name = TakeName(ref words) },
+            "PREPARE" => new(SqlKind.Prepare, TextOf(start)) { Name = TakeName(ref words) },
             "DEALLOCATE" => new(SqlKind.Deallocate) { Name = LastName(words) },
             "DECLARE" => ReadDeclare(words),
             "FETCH" or "MOVE" => new(SqlKind.Fetch) { Name = LastName(words) ?? "" },
@@ -74,6 +73,17 @@ internal static class SqlReader
         }
 
         return name.ToString(0, Math.Min(name.Length, NameBytes));
+    }
+
+    private static string TextOf(PostgreSqlScanner words)
+    {
+        ReadOnlySpan<char> text = words.Rest;
+        while (!words.IsAtEnd)
+        {
+            words.Advance();
+        }
+
+        return text[..^words.Rest.Length].ToString();
     }
 
     /// <summary>The name with which a statement ends. Null for ALL.</summary>

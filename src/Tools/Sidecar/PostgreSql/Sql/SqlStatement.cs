@@ -6,8 +6,11 @@ namespace Ccr.Sidecar;
 /// <summary>What a driver's SQL means to the sidecar. The kinds from Begin on never reach the server.</summary>
 internal enum SqlKind
 {
-    /// <summary>A statement such as SHOW or LOCK, which takes no snapshot, and leaves nothing to follow.</summary>
+    /// <summary>A statement such as SHOW, which takes no snapshot, and leaves nothing to follow.</summary>
     Inert,
+
+    /// <summary>LOCK or SET CONSTRAINTS, which take no snapshot either.</summary>
+    Lock,
     Plain,
     Copy,
 
@@ -33,6 +36,9 @@ internal enum SqlKind
     Commit,
     Rollback,
     DiscardAll,
+
+    /// <summary>SET ccr_transaction. Its name is the token.</summary>
+    Join,
     Rejected,
 }
 
@@ -59,6 +65,9 @@ internal sealed record SqlStatement(SqlKind Kind, string Text = "")
     /// <summary>The statement asks for READ ONLY.</summary>
     public bool IsReadOnly { get; init; }
 
+    /// <summary>The isolation level that the statement asks for.</summary>
+    public IsolationLevel Level { get; init; } = IsolationLevel.ReadCommitted;
+
     /// <summary>The cursor is declared WITH HOLD.</summary>
     public bool IsHeld { get; init; }
 
@@ -77,20 +86,19 @@ internal sealed record SqlStatement(SqlKind Kind, string Text = "")
     public bool IsWork => Kind is SqlKind.Plain or SqlKind.Copy or SqlKind.Execute && Effects.IsEmpty;
 
     /// <summary>The exceptions are those of PlannedStmtRequiresSnapshot in PostgreSQL.</summary>
-    public bool TakesSnapshot => Kind is not (SqlKind.Inert or (>= SqlKind.Set and <= SqlKind.RollbackTo));
+    public bool TakesSnapshot => Kind is not (<= SqlKind.Lock or (>= SqlKind.Set and <= SqlKind.RollbackTo));
 
     public static SqlStatement Reject(string code, string why) => new(SqlKind.Rejected, why) { Code = code };
 
     /// <param name="sql">Any number of statements.</param>
     /// <param name="hasStandardStrings">The session's standard_conforming_strings.</param>
-    /// <param name="level">The isolation level of the branch.</param>
-    public static SqlStatement Of(string sql, bool hasStandardStrings, IsolationLevel level)
+    public static SqlStatement Of(string sql, bool hasStandardStrings)
     {
         List<(int Start, SqlStatement Statement)> parts = [];
         (bool mayHaveCalls, int count) = (SqlCalls.MayBeIn(sql), 0);
         PostgreSqlScanner.Any(sql, hasStandardStrings, words =>
         {
-            SqlStatement one = SqlReader.Read(words, level, mayHaveCalls);
+            SqlStatement one = SqlReader.Read(words, mayHaveCalls);
             if (one.IsPlain && parts is [.., { Statement.IsPlain: true } last])
             {
                 parts[^1] = (last.Start, one.Kind > last.Statement.Kind ? one : last.Statement);
@@ -108,9 +116,26 @@ internal sealed record SqlStatement(SqlKind Kind, string Text = "")
             [] => Inert,
             [var only] => only.Statement,
             [.., { Statement.Kind: SqlKind.Rejected } last] => last.Statement,
-            _ => parts.TrueForAll(static one => one.Statement.IsForServer)
-                ? new(SqlKind.Several) { Parts = parts }
+            _ when parts.TrueForAll(static one => one.Statement.IsForServer) => new(SqlKind.Several) { Parts = parts },
+            _ => parts.Exists(static one => one.Statement.Kind == SqlKind.Join)
+                ? Reject(EndsTransaction, "Send SET ccr_transaction alone.")
                 : Ending,
         };
+    }
+
+    /// <summary>
+    /// The meaning of each statement of a text. Null if all are plain, or only control a transaction.
+    /// </summary>
+    public static Queue<SqlStatement>? Each(string sql, bool hasStandardStrings)
+    {
+        (Queue<SqlStatement> all, bool mayHaveCalls, bool matters) = ([], SqlCalls.MayBeIn(sql), false);
+        PostgreSqlScanner.Any(sql, hasStandardStrings, words =>
+        {
+            SqlStatement one = SqlReader.Read(words, mayHaveCalls);
+            matters |= !one.IsPlain && one.Kind is not (>= SqlKind.Begin and <= SqlKind.Rollback);
+            all.Enqueue(one);
+            return false;
+        });
+        return matters ? all : null;
     }
 }

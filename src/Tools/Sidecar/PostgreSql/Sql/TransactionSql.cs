@@ -1,5 +1,4 @@
 using System.Data;
-using Ccr.Client;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Sidecar;
@@ -8,10 +7,10 @@ namespace Ccr.Sidecar;
 internal static class TransactionSql
 {
     /// <summary>The scanner is after the statement's keywords.</summary>
-    public static SqlStatement ReadBegin(PostgreSqlScanner words, string tag, IsolationLevel level)
+    public static SqlStatement ReadBegin(PostgreSqlScanner words, string tag)
     {
         _ = words.Take("WORK") || words.Take("TRANSACTION");
-        return ReadModes(words, new(SqlKind.Begin, tag), level);
+        return ReadModes(words, new(SqlKind.Begin, tag));
     }
 
     public static SqlStatement ReadEnding(PostgreSqlScanner words)
@@ -25,7 +24,7 @@ internal static class TransactionSql
             : SqlStatement.Ending;
     }
 
-    public static SqlStatement ReadModes(PostgreSqlScanner words, SqlStatement statement, IsolationLevel level)
+    public static SqlStatement ReadModes(PostgreSqlScanner words, SqlStatement statement)
     {
         while (!words.IsAtEnd)
         {
@@ -33,11 +32,7 @@ internal static class TransactionSql
             if (words.Take("ISOLATION"))
             {
                 IsolationLevel? asked = words.Take("LEVEL") ? ReadLevel(ref words) : null;
-                if (asked is { } known && IfStronger(known, level) is { } rejected)
-                {
-                    return rejected;
-                }
-
+                statement = statement with { Level = asked ?? statement.Level };
                 isKnown = asked is not null;
             }
             else if (words.Take("READ"))
@@ -60,13 +55,6 @@ internal static class TransactionSql
 
         return statement;
     }
-
-    public static SqlStatement? IfStronger(IsolationLevel asked, IsolationLevel level) => level.Satisfies(asked)
-        ? null
-        : SqlStatement.Reject(
-            SqlStatement.EndsTransaction,
-            $"The transaction has begun with the isolation level {level}, and cannot change to {asked}. A caller "
-            + "sets the level when it opens the transaction. A service gets the default of its database.");
 
     private static IsolationLevel? ReadLevel(ref PostgreSqlScanner words) =>
         words.Take("SERIALIZABLE") ? IsolationLevel.Serializable

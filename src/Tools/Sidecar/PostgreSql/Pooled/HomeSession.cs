@@ -1,0 +1,134 @@
+using System.Buffers.Binary;
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+
+namespace Ccr.Sidecar;
+
+/// <summary>The ordinary session of a connection with an ordinary user. The server itself checks that user.</summary>
+internal sealed class HomeSession(ServerAddress server, EndPoint address, Stream stream) : IAsyncDisposable
+{
+    private const int Accepted = 0, SaslOffer = 10;
+
+    private byte[] _cancelKey = [];
+    private bool _isChallenged;
+
+    public Wire Wire { get; } = new(stream);
+
+    /// <summary>What the server has reported at the start.</summary>
+    public Dictionary<string, string> Parameters { get; } = new(StringComparer.OrdinalIgnoreCase);
+
+    public int ProcessId => _cancelKey is [] ? 0 : BinaryPrimitives.ReadInt32BigEndian(_cancelKey);
+
+    public static async Task<HomeSession> ConnectAsync(ServerAddress server, CancellationToken stop)
+    {
+        EndPoint address = await server.FindAsync(stop);
+        return new(server, address, await server.ConnectAsync(address, stop));
+    }
+
+    /// <summary>Relays the authentication. Returns false if that has failed, and the program was told why.</summary>
+    public async Task<bool> LogInAsync(Wire program, StartupMessage.Login login, CancellationToken stop)
+    {
+        MessageBuffer toServer = new(), toProgram = new();
+        toServer.Write(login.ToBytes(server.Database));
+        bool? isReady = null;
+        while (isReady is null && !program.HasEnded)
+        {
+            if (TryTake(Wire, out char type, out byte[] body))
+            {
+                isReady = Receive(type, body, toProgram);
+            }
+            else if (program.Input is [(byte)Frontend.Password, ..] && TryTake(program, out type, out body))
+            {
+                toServer.Add(type, body);
+            }
+            else if (Wire.HasEnded)
+            {
+                toProgram.AddReport("FATAL", "08006", $"The server of {server.Name} has closed the connection.");
+                isReady = false;
+            }
+            else
+            {
+                await Wire.FlushAsync(toServer, stop);
+                await program.FlushAsync(toProgram, stop);
+                await WaitAsync(program, stop);
+            }
+        }
+
+        await program.FlushAsync(toProgram, stop);
+        return isReady == true;
+    }
+
+    /// <summary>The server closes the connection of a cancel request once it has signalled the session.</summary>
+    public async Task CancelAsync(CancellationToken stop)
+    {
+        await using Stream request = await server.ConnectAsync(address, stop);
+        await request.WriteAsync(StartupMessage.CancelRequest(_cancelKey), stop);
+        _ = await request.ReadAsync(new byte[1], stop);
+    }
+
+    public ValueTask DisposeAsync() => stream.DisposeAsync();
+
+    private static bool TryTake(Wire wire, out char type, out byte[] body)
+    {
+        ReadOnlySpan<byte> input = wire.Input;
+        int length =
+            input.Length < MessageBuffer.HeaderBytes ? sizeof(int) : BinaryPrimitives.ReadInt32BigEndian(input[1..]);
+        if (length is < sizeof(int) or >= MessageBuffer.ChunkBytes)
+        {
+            throw new IOException("A message of the authentication is malformed.");
+        }
+
+        bool isWhole = input.Length > length;
+        (type, body) =
+            isWhole ? ((char)input[0], input[MessageBuffer.HeaderBytes..(length + 1)].ToArray()) : ('\0', []);
+        wire.Consume(isWhole ? length + 1 : 0);
+        return isWhole;
+    }
+
+    private async Task WaitAsync(Wire program, CancellationToken stop)
+    {
+        if (!(Wire.Collect() | program.Collect()))
+        {
+            Wire.BeginRead();
+            program.BeginRead();
+            await Task.WhenAny(new[] { Wire.Reading, program.Reading }.OfType<Task>()).WaitAsync(stop);
+        }
+    }
+
+    /// <summary>Returns whether the session is ready, once that is known. The machine sends the greeting.</summary>
+    private bool? Receive(char type, ReadOnlySpan<byte> body, MessageBuffer toProgram)
+    {
+        switch (type, type == Backend.Authentication ? BinaryPrimitives.ReadInt32BigEndian(body) : 0)
+        {
+            case (Backend.Authentication, Accepted) when !_isChallenged && address is UnixDomainSocketEndPoint:
+                toProgram.AddReport("FATAL", "28000",
+                    $"The server of {server.Name} has asked for no password on its Unix socket, so it may have trusted "
+                    + "the sidecar's identity. Require a password there, or give the sidecar a TCP address.");
+                return false;
+            case (Backend.Authentication, Accepted):
+                return null;
+            case (Backend.Authentication, SaslOffer):
+                // The program has no TLS channel that it could bind to.
+                toProgram.Add(
+                    type,
+                    Encoding.Latin1.GetString(body).Replace("SCRAM-SHA-256-PLUS\0", "", StringComparison.Ordinal));
+                _isChallenged = true;
+                return null;
+            case (Backend.ParameterStatus, _):
+                _ = MessageBuffer.TryReadText(ref body, out string name)
+                    & MessageBuffer.TryReadText(ref body, out string value);
+                Parameters[name] = value;
+                return null;
+            case (Backend.BackendKeyData, _):
+                _cancelKey = body.ToArray();
+                return null;
+            case (Backend.ReadyForQuery, _):
+                return true;
+            default:
+                toProgram.Add(type, body);
+                _isChallenged |= type == Backend.Authentication;
+                return type == Backend.ErrorResponse ? false : null;
+        }
+    }
+}
