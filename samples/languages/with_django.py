@@ -10,7 +10,8 @@ from django.conf import settings  # type: ignore[import]
 from django.db import connections, models  # type: ignore[import]
 
 SIDECAR = {"HOST": "127.0.0.1", "PORT": os.environ.get("PGPORT", "5433")}
-ORDINARY = {"ENGINE": "django.db.backends.postgresql"}  # Your own settings. Each NAME is a name in Ccr:Databases.
+# Your own settings. Each NAME is a name in Ccr:Databases.
+ORDINARY = {"ENGINE": "django.db.backends.postgresql", "HOST": "127.0.0.1"}
 settings.configure(DATABASES={"default": ORDINARY | {"NAME": "orders"}, "stock": ORDINARY | {"NAME": "stock"}})
 django.setup()
 

@@ -90,8 +90,8 @@ internal sealed class PostgreSqlLockViews(DbConnection connection) : ILockViews
 
     /// <summary>
     /// Selects the holders and waiters of each lock that has a queue, and the blockers of some. A parallel worker
-    /// counts as its leader, as in pg_blocking_pids. A transaction would keep its first view of pg_stat_activity, so the
-    /// last statement drops that, and returns no row.
+    /// counts as its leader, as in pg_blocking_pids. A transaction would keep its first view of pg_stat_activity, so
+    /// the last statement drops that, and returns no row.
     /// </summary>
     private static string QueuesQuery(int[] placed) => $"""
         WITH locks AS MATERIALIZED (SELECT * FROM pg_catalog.pg_locks WHERE mode <> 'SIReadLock'),

@@ -94,11 +94,11 @@ public sealed class LockQueueTests(LoadServers servers) : LoadTest(servers)
 
         sessions.Begin(1, """
             SET parallel_setup_cost = 0; SET min_parallel_table_scan_size = 0; SET parallel_leader_participation = off;
-            SET max_parallel_workers_per_gather = 1; SELECT sum(n + total()) FROM items
+            SET max_parallel_workers_per_gather = 2; SELECT sum(n + total()) FROM items
             """);
         await Until.TrueAsync(
-            async () => await sessions.ReadAllPairsAsync() is [var wait] && wait.Waiter != sessions.Backends[1],
-            "the worker waits");
+            async () => (await sessions.ReadAllPairsAsync()).Exists(wait => wait.Waiter != sessions.Backends[1]),
+            "a worker waits");
 
         Assert.Contains(sessions.Backends[0], LockWait.Reach(await sessions.ReadAsync([]), [sessions.Backends[1]]));
         await sessions.RollBackAsync();

@@ -81,10 +81,11 @@ public sealed class StreamTests(Deployment deployment) : IClassFixture<Deploymen
     public async Task Requests_without_a_transaction_leave_room_for_one_with_it()
     {
         await using WebApplication program = NewProgram(HttpProtocols.Http1);
+        TaskCompletionSource never = new();
         program.Run(async http =>
         {
             await http.Response.Body.FlushAsync();
-            await Task.Delay(http.Request.Path == "/events" ? Timeout.Infinite : 0, http.RequestAborted);
+            await (http.Request.Path == "/events" ? never.Task.WaitAsync(http.RequestAborted) : Task.CompletedTask);
         });
         SidecarApp feed = await StartAsync("feed", program);
         SidecarApp shop = await deployment.StartSidecarAsync("shop", Deployment.Calling(feed));
