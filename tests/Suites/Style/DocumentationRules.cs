@@ -65,7 +65,8 @@ internal static partial class DocumentationRules
             }
 
             int lines = changelog.Lines.SkipWhile(l => l != section).Skip(1)
-                .TakeWhile(l => !l.StartsWith("## ", StringComparison.Ordinal)).Count();
+                .TakeWhile(l => !l.StartsWith("## ", StringComparison.Ordinal))
+                .Count(l => !l.StartsWith('|')); // each break needs its row in the table of upgrade steps
             if (lines > SectionLinesMax)
             {
                 yield return $"CHANGELOG.md: '{section}' has {lines} lines; {SectionLinesMax} is the limit: "
