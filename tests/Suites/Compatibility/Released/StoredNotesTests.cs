@@ -146,6 +146,9 @@ public sealed class StoredNotesTests : IAsyncLifetime
             ["2", "3", "4"],
             seen.Records.Where(one => one.Id == MessageCrashed).Select(one => one.GetStructuredStateValue("Crashes")));
         Assert.Equal("poison", parked?.BasicProperties.MessageId);
-        Assert.Empty(await server.ReadAsync($"SELECT id FROM {server.Prefix}inbox WHERE consumer <> '{Queue}'"));
+
+        // The note "parked" stays, so that nobody runs the copy that was made at the message's first return.
+        Assert.Empty(await server.ReadAsync(
+            $"SELECT id FROM {server.Prefix}inbox WHERE consumer <> '{Queue}' AND id <> 'parked'"));
     }
 }
