@@ -18,11 +18,16 @@ class Depot(BaseHTTPRequestHandler):
         """The baseline's connection. It lasts as long as the caller's."""
         return psycopg.connect(STOCK, autocommit=True)
 
+    @cached_property
+    def via_sidecar(self) -> "psycopg.Connection[tuple[object, ...]]":
+        """An ordinary connection, which joins each request's transaction."""
+        return psycopg.connect(STOCK, port=SIDECAR_PORT, autocommit=True)
+
     def do_POST(self) -> None:
         row = int(self.path[1:])
         if token := self.headers["ccr-transaction"]:
-            with psycopg.connect(host="127.0.0.1", port=SIDECAR_PORT, dbname="stock", user=token) as db:
-                db.execute(UPDATE, [row])
+            self.via_sidecar.execute(f"SET ccr_transaction = '{token}'", prepare=False)
+            self.via_sidecar.execute(UPDATE, [row])
         else:
             self.stock.execute(UPDATE, [row])
         self.send_response_only(HTTPStatus.NO_CONTENT)

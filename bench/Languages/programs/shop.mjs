@@ -7,15 +7,22 @@ import { run } from './ccr.mjs';
 
 const UPDATE = 'UPDATE account SET v = v + 1 WHERE id = $1', ROWS_OF_CLIENT = 100;
 const { PGPORT, CCR_CALLS, ORDERS, STOCK, DOTNET_SHOP, PYTHON_DEPOT } = process.env;
-const orders = new pg.Pool({ connectionString: ORDERS }), stock = new pg.Pool({ connectionString: STOCK });
 
+// Each of 16 clients has a connection, as in the pools of .NET.
+const poolOf = (url, port) => new pg.Pool({
+  connectionString: Object.assign(new URL(url), port && { port }).href, max: 16, idleTimeoutMillis: 0,
+});
+const orders = poolOf(ORDERS), stock = poolOf(STOCK);
+const viaSidecar = { orders: poolOf(ORDERS, PGPORT), stock: poolOf(STOCK, PGPORT) };
+
+/** As in the file for Express, a connection changes its transaction at its next use. */
 async function update(database, token, row) {
-  const db = new pg.Client({ host: '127.0.0.1', port: PGPORT, database, user: token });
-  await db.connect();
+  const db = await viaSidecar[database].connect();
   try {
+    await db.query(`SET ccr_transaction = '${token}'`);
     await db.query(UPDATE, [row]);
   } finally {
-    await db.end();
+    db.release();
   }
 }
 
