@@ -68,6 +68,7 @@ internal static class Registry
         new StandbyBenchmark(),
         new RestartsBenchmark(),
         new LanguagesBenchmark(),
+        new OrdinaryBenchmark(),
         new OutboxBenchmark(),
         new BacklogBenchmark(),
         new TroubleBenchmark(),

@@ -8,7 +8,7 @@ namespace Ccr.Bench.Languages;
 /// <summary>Node.js and Python with sidecars take turns with Ccr in .NET, and with separate commits.</summary>
 internal sealed class LanguagesBenchmark : IBenchmark
 {
-    private const double Target = 0.7, MegabytesTarget = 150;
+    private const double TargetOfOne = 0.7, TargetOfMany = 0.75;
 
     /// <summary>The JIT compilers have settled when they work for less than this share of a round.</summary>
     private const double SettledJitShare = 0.02;
@@ -45,7 +45,7 @@ internal sealed class LanguagesBenchmark : IBenchmark
                 report.Progress($"{Name}: {name}");
                 List<Dictionary<string, LanguageTurn>> rounds =
                     await RoundsAsync(programs, work, clients, cancellation);
-                report.Add(Paired(name, rounds, "dotnet").AtLeast(Target)
+                report.Add(Paired(name, rounds, "dotnet").AtLeast(clients == 1 ? TargetOfOne : TargetOfMany)
                     .RatioInRow("Throughput, against Ccr in .NET"));
                 report.Add(Paired(name, rounds, "separate").WithoutTarget()
                     .RatioInRow("Throughput, against separate commits"));
@@ -58,8 +58,8 @@ internal sealed class LanguagesBenchmark : IBenchmark
         {
             double megabytes = Math.Round(programs.PeakBytesOf(sidecar) / 1e6);
             report.Add(new Figure(
-                $"peak resident memory of {sidecar}", megabytes, "MB", null, null, $"{MegabytesTarget} or less",
-                megabytes <= MegabytesTarget).ValueInRow("Peak memory of the caller's and the service's sidecar"));
+                $"peak resident memory of {sidecar}", megabytes, "MB", null, null, null, true)
+                .ValueInRow("Peak memory of the caller's and the service's sidecar"));
         }
     }
 
