@@ -218,6 +218,18 @@ internal sealed partial class XaBranch
 
         isClean &= OnePhase is not { } local || await local.EndAsync().ConfigureAwait(false);
         isClean &= NpgsqlNames.Readers.ProblemOf(Inner) is null; // an old reader would show the next user's rows
+        if (isClean && !Where.Sessions.Pins && Connection.CleanUp is { } cleanUp)
+        {
+            _ = CleanUpAndReturnAsync(cleanUp());
+            return;
+        }
+
         await Ticket.ReturnAsync(Inner, isClean).ConfigureAwait(false);
+    }
+
+    private async Task CleanUpAndReturnAsync(Task cleaning)
+    {
+        await cleaning.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Ticket.ReturnAsync(Inner, cleaning.IsCompletedSuccessfully).ConfigureAwait(false);
     }
 }

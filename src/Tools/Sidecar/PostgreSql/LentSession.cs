@@ -14,6 +14,9 @@ internal sealed class LentSession
     /// <summary>The wait for a server to end a session. A frozen one never answers.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(500);
 
+    private static readonly object? InTransaction =
+        NpgsqlNames.InTransaction.StaticValueIn(NpgsqlNames.InTransaction.LoadType());
+
     private static readonly ConditionalWeakTable<XaBranch, Lazy<Task<LentSession>>> OfBranch = [];
 
     /// <summary>Npgsql's values can be those of a program, after a service's rollback to a savepoint.</summary>
@@ -46,8 +49,10 @@ internal sealed class LentSession
         };
         (connection.FinalStatement, connection.RollbackStatement) = (Shared.BeforeCommit, Shared.BeforeRollback());
 
-        // Npgsql would do this only at the session's next use. Until then it could keep a function's locks.
-        connection.Releasing += static released => released.QueryAsync("DISCARD ALL");
+        // Npgsql would clean the session only at its next use. A retry must not meet the locks of a rollback.
+        connection.Releasing += released => Shared.HasLocks ? released.QueryAsync(LockSql.Release) : Task.CompletedTask;
+        connection.CleanUp = async () => await ((CommitSender?)NpgsqlSession.Of(inner) ?? new CommandSender())
+            .SendAsync(inner, ["DISCARD ALL"], oneByOne: true, default, CancellationToken.None);
     }
 
     public int ProcessId { get; }
@@ -152,8 +157,7 @@ internal sealed class LentSession
         if (NpgsqlNames.HeldResponses.ValueOf(_connector) is int count and > 0)
         {
             NpgsqlNames.HeldResponses.SetValue(_connector, 0);
-            NpgsqlNames.Status.SetValue(
-                _connector, NpgsqlNames.InTransaction.StaticValueIn(NpgsqlNames.InTransaction.LoadType()));
+            NpgsqlNames.Status.SetValue(_connector, InTransaction);
             Shared.ForeignResponses = count;
             await (Task)NpgsqlNames.Flush.InvokerFor(_connector)!.Invoke(_connector, true, CancellationToken.None)!;
         }
