@@ -53,6 +53,7 @@ public sealed class RulesTests
     {
         ManagerGauges.Publish();
         _ = CcrTelemetry.HasListeners; // creates the client's instruments
+        Sidecar.SidecarMetrics.Publish();
         List<Instrument> found = [];
         using MeterListener listener = new();
         listener.InstrumentPublished = (instrument, _) =>

@@ -126,6 +126,11 @@ internal sealed class Conversation(
         }
 
         attempt.ThrowUnlessComplete();
+        if (!attempt.IsUsed)
+        {
+            SidecarMetrics.UnusedTokens.Add(1);
+        }
+
         lock (_lock)
         {
             _isCommitting = !_isOver ? true : throw new OperationCanceledException(cancellation);

@@ -121,6 +121,11 @@ internal sealed class ServingRelay(CcrRuntime ccr, OpenAttempts attempts, Progra
                 // The response holds memory of the budget, also if the attempt's end fails.
                 (Attempt attempt, _) = await attempts.RunAsync(
                     async one => response = await SendAsync(request, one, outcome, cancellation), cancellation);
+                if (!attempt.IsUsed)
+                {
+                    SidecarMetrics.UnusedTokens.Add(1);
+                }
+
                 if (!Judge(response!, attempt, HttpMessages.IsRead(http.Request)))
                 {
                     throw Savepoint.Of(UnitOfWork.Current!)?.Obstacle is null

@@ -77,6 +77,7 @@ internal sealed class SessionRelay(
     {
         if (machine.Violation is { } violation)
         {
+            SidecarMetrics.RefusedStatements.Add(1);
             attempt.Fail($"{database}: {violation}");
         }
         else if (machine.IsInOwnTransaction)
@@ -112,13 +113,14 @@ internal sealed class SessionRelay(
         try
         {
             _session ??= await LentSession.OpenAsync(ccr, database, attempt.Closing);
-            if (!(_hasTurn = await _session.Turn.TakeAsync(attempt.Closing)))
+            if (!(_hasTurn = await SidecarMetrics.MeasureTurnAsync(_session.Turn.TakeAsync(attempt.Closing))))
             {
                 Fail($"Another connection to {database} is idle after its BEGIN, and both share one session. End that "
                     + "transaction first, or do this work on its connection.");
             }
             else if (attempt.Obstacle is { } obstacle)
             {
+                SidecarMetrics.RefusedStatements.Add(1);
                 machine.GiveUp(obstacle.Message);
             }
             else
@@ -133,6 +135,7 @@ internal sealed class SessionRelay(
         catch (Exception e)
         {
             attempt.Fail(e);
+            SidecarMetrics.RefusedStatements.Add(1);
             machine.GiveUp(e.Message, (e as DbException)?.SqlState);
         }
     }
@@ -150,6 +153,7 @@ internal sealed class SessionRelay(
     private void Fail(string why)
     {
         attempt.Fail(why);
+        SidecarMetrics.RefusedStatements.Add(1);
         machine.GiveUp(why);
     }
 

@@ -54,6 +54,7 @@ public sealed partial class LibraryTests
             await action.CommitAsync();
         }
 
+        Sidecar.SidecarMetrics.Publish();
         ConcurrentQueue<Instrument> published = [];
         using MeterListener listener = new() { InstrumentPublished = (one, _) => published.Enqueue(one) };
         listener.Start();

@@ -86,6 +86,7 @@ internal sealed class PooledConnection(
         }
         catch (Exception e) when (!isAnswered)
         {
+            SidecarMetrics.RefusedStatements.Add(1);
             machine.AnswerJoin(e.Message);
         }
 
