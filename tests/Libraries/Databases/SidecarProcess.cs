@@ -45,7 +45,7 @@ public sealed class SidecarProcess : IAsyncDisposable
     /// <param name="application">The application's name.</param>
     /// <param name="settings">
     /// Further settings, each as KEY=VALUE. They replace the usual ones. Those that begin with
-    /// DOTNET_ are variables.
+    /// DOTNET_ or OTEL_ are variables.
     /// </param>
     public static async Task<SidecarProcess> StartAsync(string application, params string[] settings)
     {
@@ -66,8 +66,7 @@ public sealed class SidecarProcess : IAsyncDisposable
     {
         _earlierLog += Process?.Error;
         Process?.Dispose();
-        ILookup<bool, string> isVariable =
-            _settings.ToLookup(one => one.StartsWith("DOTNET_", StringComparison.Ordinal));
+        ILookup<bool, string> isVariable = _settings.ToLookup(one => one.Split('_') is ["DOTNET" or "OTEL", _, ..]);
         Process = new TestCommand(["env", .. isVariable[true], Program, .. isVariable[false].Select(one => $"--{one}")])
         {
             Directory = _folder.FullName,

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Diagnostics;
 using System.Transactions;
 using Ccr.Client;
 
@@ -41,10 +42,12 @@ internal sealed class ControlSocket(CcrRuntime ccr, OpenAttempts attempts, Contr
             Task<string?>? answer;
             using (connection.Hold())
             {
+                using Activity? span = first.Watched is null ? SidecarSpans.StartRun(first.TraceParent) : null;
                 Conversation? conversation =
                     first.Watched is null ? new(attempts, open, stream, lines, first.Options) : null;
                 ControlReply outcome = await (conversation?.RunAsync(ccr, connection.Stop)
                     ?? WatchAsync(first.Watched!, stream, connection.Stop));
+                span?.SetStatus(outcome.Error is null ? ActivityStatusCode.Unset : ActivityStatusCode.Error);
                 await stream.WriteAsync(outcome.ToLine());
                 answer = conversation?.Answer;
             }

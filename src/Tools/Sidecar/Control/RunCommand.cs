@@ -24,6 +24,7 @@ internal static class RunCommand
 
         Runs the command in a transaction of the sidecar at PATH, by default $CCR_SOCKET or ccr.sock. The command gets
         PGHOST, PGPORT, PGUSER, CCR_TOKEN and CCR_CALLS. Its exit code 0 commits. After a conflict it runs again.
+        The transaction continues the trace in $TRACEPARENT.
 
         Exit codes: 0 committed; 1 rolled back; 2 the command line is wrong; 3 no sidecar; 4 the outcome is unknown.
         """;
@@ -52,6 +53,7 @@ internal static class RunCommand
             ["timeoutMs"] = parsed.GetValue(timeoutMs),
             ["isolation"] = parsed.GetValue(isolation),
             ["retries"] = parsed.GetValue(retries),
+            ["traceparent"] = Environment.GetEnvironmentVariable("TRACEPARENT"),
         }.ToJsonString();
         string path = parsed.GetValue(socket) ?? SidecarOptions.DefaultControl;
         using Socket control = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);

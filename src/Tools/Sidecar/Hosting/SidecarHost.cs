@@ -32,6 +32,8 @@ internal static class SidecarHost
           Sidecar:Program                the service's own address, such as http://127.0.0.1:8000
           Sidecar:Health                 an address for /live, /ready, /health and /metrics
 
+        With the variable OTEL_EXPORTER_OTLP_ENDPOINT, it sends its spans to that collector.
+
         Exit codes: 0 stopped; 1 failed, and trying again can help; 2 a setting has to be corrected.
         """;
 
@@ -54,6 +56,9 @@ internal static class SidecarHost
         // At lower levels, Kestrel logs the text of a malformed request, which may have a token.
         builder.Services.PostConfigure<LoggerFilterOptions>(filters => filters.Rules.Add(
             new(null, "Microsoft.AspNetCore", LogLevel.Warning, null)));
+
+        // With this logger, ASP.NET Core would begin a span for each request. Nobody exports it, so it would be a hole.
+        builder.Logging.AddFilter("Microsoft.AspNetCore.Hosting.Diagnostics", LogLevel.None);
         AddSettings(builder.Configuration, args);
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = SidecarLimits.Stop * 1.5);
         builder.Services.AddSingleton(SidecarOptions.Read(builder.Configuration));
@@ -61,6 +66,8 @@ internal static class SidecarHost
         builder.Services.AddCcr(ccr => ccr.UseScopeOptions(
             new() { TimeoutAdvice = "Raise timeoutMs, or do less work in the transaction." }));
         builder.Services.AddHttpForwarder();
+        using IDisposable? spans =
+            SpanExport.HasCollector ? SpanExport.Start(builder.Configuration["Ccr:Application"]) : null;
         await ServiceProgram.RunHostAsync(builder.Build());
     }
 

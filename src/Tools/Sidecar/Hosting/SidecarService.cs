@@ -43,6 +43,7 @@ internal sealed class SidecarService(IServiceProvider services, SidecarOptions o
         {
             HealthEndpoints endpoints = Own(new HealthEndpoints(
                 services, () => _isReady, _ports.Where(port => port.IsFull()).Select(port => port.Setting)));
+            SidecarMetrics.Publish();
             await StartAsync(new WebServer("Sidecar:Health", health, endpoints.RespondAsync));
         }
 
@@ -70,7 +71,7 @@ internal sealed class SidecarService(IServiceProvider services, SidecarOptions o
                 "Sidecar:Listen", listen,
                 http => TransactionContext.Request is null ? _passing.RelayAsync(http) : joining.RelayAsync(http))
             {
-                Filters = services.GetServices<IStartupFilter>(),
+                Filters = [.. SidecarSpans.Filters, .. services.GetServices<IStartupFilter>()],
                 TakesPlainHttp2 = true,
             };
             _ports.Enqueue(("Sidecar:Listen", () => _serving.Connections.IsFull || _passing.IsFull));

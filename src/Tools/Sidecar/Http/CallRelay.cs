@@ -120,6 +120,7 @@ internal sealed class CallRelay(IReadOnlyDictionary<string, string> services, Op
         }
 
         using HttpRequestMessage request = HttpMessages.RequestOf(http.Request, address, body);
+        SidecarSpans.PassOn(request);
         HttpResponseMessage response = await HttpMessages.SendAsync(service.Client, request, stop);
         try
         {

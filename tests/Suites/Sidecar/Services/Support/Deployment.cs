@@ -17,7 +17,7 @@ public class Deployment : IAsyncLifetime
     public virtual async Task InitializeAsync() =>
         (_first, _second) = (await PostgreSqlCluster.StartNewAsync(), await PostgreSqlCluster.StartNewAsync());
 
-    public async Task DisposeAsync()
+    public virtual async Task DisposeAsync()
     {
         foreach (App app in Enumerable.Reverse(_apps))
         {
