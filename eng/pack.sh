@@ -11,7 +11,7 @@ usage() {
 ./ccr pack DIR [PART]...   makes these parts in DIR; without a PART: nuget deb linux-x64 linux-arm64 win-x64
   nuget                    the libraries, their symbols, and the tools ccrctl, ccr-node and ccr-sidecar
   src/FOLDER               the NuGet package of this project alone
-  deb                      a Debian package with a node's three services, for this machine's processor
+  deb                      a Debian package with a node's three services and the sidecar, for this machine's processor
   linux-x64, linux-arm64   a tar of all programs, which need no .NET where they run
   win-x64, win-arm64       the same as a zip
 TEXT

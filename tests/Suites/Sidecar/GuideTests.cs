@@ -1,3 +1,5 @@
+using System.Net.Sockets;
+using System.Text;
 using Ccr.Databases.Testing;
 using Ccr.Demo;
 
@@ -19,30 +21,51 @@ public sealed class GuideTests
             string.Join('\n', piece.Lines), ManualPage.Read(piece.SetUp["from ".Length..]), StringComparison.Ordinal));
     }
 
+    /// <summary>The test stands for systemd. The packaging tests run all commands under a real one.</summary>
     [Fact]
-    public async Task The_first_commands_commit_a_sale_in_both_databases()
+    public async Task The_unit_starts_with_the_guides_grants_and_settings_and_commits_a_sale()
     {
-        await using PostgreSqlCluster orders = await PostgreSqlCluster.StartNewAsync();
-        await using PostgreSqlCluster stock = await PostgreSqlCluster.StartNewAsync();
-        foreach (PostgreSqlCluster server in (PostgreSqlCluster[])[orders, stock])
+        await using PostgreSqlCluster server = await PostgreSqlCluster.StartNewAsync();
+        string[] databases = ["orders", "stock"];
+        await server.ExecuteAsync("CREATE ROLE shop LOGIN PASSWORD 'secret'");
+        foreach (string database in databases)
         {
-            await server.ExecuteAsync("CREATE ROLE shop LOGIN SUPERUSER; CREATE TABLE sales (id uuid)");
+            await server.ExecuteAsync($"CREATE DATABASE {database}");
+            await server.ExecuteAsync("CREATE TABLE sales (id uuid); GRANT INSERT ON sales TO shop", database);
+            foreach (string statement in Piece("GRANT").Split('\n'))
+            {
+                await server.ExecuteAsync(statement.Replace("orders", database), database);
+            }
         }
 
-        // The packaging tests cover the first line, which installs the tool.
-        string commands = string.Join('\n', ManualPage.PiecesOf(Guide).First(one => one.Language == "sh").Lines.Skip(1))
-            .Replace("=5441", $"={orders.Port}").Replace("=5442", $"={stock.Port}")
-            .Replace("ccr-sidecar", SidecarProcess.Program);
         DirectoryInfo folder = Directory.CreateTempSubdirectory("ccr-guide-");
         try
         {
-            await new TestCommand("bash", "-ec", $"look() {{ kill $!; wait $!; }}\n{commands}")
+            await File.WriteAllTextAsync(
+                $"{folder}/shop.json",
+                Piece("Password=").Replace("=5432", $"={server.Port}").Replace(":9090", $":{KeptPort.Take()}"));
+            using Socket systemd = new(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
+            systemd.Bind(new UnixDomainSocketEndPoint($"{folder}/notify"));
+            using TestProcess sidecar = new TestCommand(
+                ["env", Here(Unit("Environment")), .. Here(Unit("ExecStart")).Split(' ')])
             {
-                Directory = folder.FullName,
-                Limit = 2 * Wait.Limit,
                 Environment = new()
                 {
+                    ["NOTIFY_SOCKET"] = $"{folder}/notify",
+                    ["TMPDIR"] = folder.FullName,
                     ["Sidecar__PostgreSql"] = $"{KeptPort.Take()}",
+                },
+            }.Start();
+            byte[] state = new byte[100];
+            int count = await systemd.ReceiveAsync(state, SocketFlags.None, Wait.Token());
+            Assert.Equal(("notify", "READY=1"), (Unit("Type"), Encoding.ASCII.GetString(state, 0, count)));
+
+            string sale = Here(Piece("$SALE")).Replace("runuser -u www-data -- ccr-sidecar", SidecarProcess.Program);
+            await new TestCommand("bash", "-ec", sale)
+            {
+                Limit = Wait.Limit,
+                Environment = new()
+                {
                     ["PATH"] = $"{PostgreSqlPrograms.Directory}:{Environment.GetEnvironmentVariable("PATH")}",
                 },
             }.RunAsync();
@@ -52,7 +75,29 @@ public sealed class GuideTests
             folder.Delete(recursive: true);
         }
 
-        Assert.Equal("1", await orders.ScalarAsync("SELECT count(*) FROM sales"));
-        Assert.Equal("1", await stock.ScalarAsync("SELECT count(*) FROM sales"));
+        foreach (string database in databases)
+        {
+            Assert.Equal("1", await server.ScalarAsync("SELECT count(*) FROM sales", database));
+        }
+
+        string Here(string text) => text.Replace("%i", "shop").Replace("/run/ccr-sidecar/shop", folder.FullName)
+            .Replace("/etc/ccr/sidecar", folder.FullName).Replace("/usr/lib/ccr/ccr-sidecar", SidecarProcess.Program);
     }
+
+    [Theory]
+    [InlineData("NoNewPrivileges")]
+    [InlineData("PrivateTmp")]
+    [InlineData("ProtectHome")]
+    [InlineData("ProtectSystem")]
+    [InlineData("UMask")]
+    [InlineData("RestartPreventExitStatus")]
+    public void The_unit_is_hardened_like_the_managers(string setting) =>
+        Assert.Equal(Unit(setting, "ccr-manager"), Unit(setting));
+
+    private static string Piece(string words) => ManualPage.PiecesOf(Guide)
+        .Select(piece => string.Join('\n', piece.Lines)).First(text => text.Contains(words, StringComparison.Ordinal));
+
+    private static string Unit(string setting, string unit = "ccr-sidecar@") =>
+        ManualPage.Read($"deploy/{unit}.service").Split('\n')
+            .Single(line => line.StartsWith($"{setting}=", StringComparison.Ordinal))[(setting.Length + 1)..];
 }

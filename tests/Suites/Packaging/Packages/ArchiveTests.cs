@@ -41,8 +41,11 @@ public sealed class ArchiveTests : IDisposable
         }
 
         Assert.Equal(runtime == "linux-x64", File.Exists(Path.Combine(folder, "jacket", "jacket-run")));
+        Assert.True(File.Exists($"{folder}/doc/deploy/ccr-sidecar@.service"));
         string notices = await File.ReadAllTextAsync($"{folder}/doc/THIRD-PARTY-NOTICES");
         Assert.Matches("npgsql/.*\n  PostgreSQL", notices);
+        Assert.Matches("yarp.reverseproxy/.*\n  MIT", notices);
+        Assert.Matches("opentelemetry.exporter.opentelemetryprotocol/.*\n  Apache-2.0", notices);
         Assert.Matches($"==== microsoft.aspnetcore.app.runtime.{runtime}/.*/THIRD-PARTY-NOTICES", notices);
     }
 
