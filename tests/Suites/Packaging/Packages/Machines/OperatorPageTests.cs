@@ -16,6 +16,7 @@ public sealed partial class OperatorPageTests
             from piece in ManualPage.PiecesOf(page)
             where piece.Language == "console"
                 || (piece.Language == "sh" && page is not (Manual.Readme or Manual.Start or Manual.Deploy))
+            where !SidecarGuideTests.Blocks.Contains(string.Join('\n', piece.Lines))
             from line in piece.Lines
             where NeedsMachine().IsMatch(line)
             select $"{piece.At}: {line}");
