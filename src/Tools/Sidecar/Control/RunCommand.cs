@@ -66,6 +66,10 @@ internal static class RunCommand
         {
             return End(WrongUsage, e.Message);
         }
+        catch (SocketException e) when (e.SocketErrorCode == SocketError.AccessDenied)
+        {
+            return End(Unreachable, $"This user may not connect to '{path}'. Add it to the sidecar's group.");
+        }
         catch (Exception e) when (e is SocketException or ArgumentException)
         {
             string cause = !Path.Exists(path) ? "no such file" : e.Message;

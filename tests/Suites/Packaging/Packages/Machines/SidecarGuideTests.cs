@@ -43,9 +43,11 @@ public sealed class SidecarGuideTests
         await SellAsync(machine, "1\n1");
         Assert.Equal("ccr-shop", await machine.RunAsync("ps -o user= $(systemctl show -P MainPID ccr-sidecar@shop)"));
         Assert.Empty(await machine.RunAsync("journalctl -q -p warning -u ccr-sidecar@shop"));
-        Assert.Equal("3", await machine.RunAsync(
-            "cd /; runuser -u nobody -- ccr-sidecar run --socket /run/ccr-sidecar/shop/ccr.sock -- true 2>/dev/null "
-            + "|| echo $?"));
+        Assert.EndsWith(
+            "Add it to the sidecar's group.\n3",
+            await machine.RunAsync(
+                "runuser -u nobody -- ccr-sidecar run --socket /run/ccr-sidecar/shop/ccr.sock -- true || echo $?"),
+            StringComparison.Ordinal);
         Assert.Equal("closed", await machine.RunAsync(
             "runuser -u www-data -- test -r /etc/ccr/sidecar/shop.json || echo closed"));
 
