@@ -32,10 +32,7 @@ public sealed class GuideTests
         {
             await server.ExecuteAsync($"CREATE DATABASE {database}");
             await server.ExecuteAsync("CREATE TABLE sales (id uuid); GRANT INSERT ON sales TO shop", database);
-            foreach (string statement in Piece("GRANT").Split('\n'))
-            {
-                await server.ExecuteAsync(statement.Replace("orders", database), database);
-            }
+            await server.ExecuteAsync(Piece("GRANT").Replace("orders", database), database);
         }
 
         DirectoryInfo folder = Directory.CreateTempSubdirectory("ccr-guide-");

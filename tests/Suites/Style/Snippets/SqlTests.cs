@@ -12,7 +12,8 @@ public sealed class SqlTests
         Piece[] pieces = [.. ManualPage.All.SelectMany(ManualPage.PiecesOf).Where(p => p.Language == "sql")];
         Assert.NotEmpty(pieces);
         await using PostgreSqlCluster cluster = await PostgreSqlCluster.StartNewAsync();
-        await cluster.ExecuteAsync("CREATE ROLE program; CREATE ROLE manager");
+        await cluster.ExecuteAsync("CREATE ROLE program; CREATE ROLE manager; CREATE ROLE shop");
+        await cluster.ExecuteAsync("CREATE DATABASE orders");
         await cluster.ExecuteAsync("CREATE TABLE accounts (id int PRIMARY KEY, balance int)");
         StringWriter setup = new();
         Terminal terminal = new(setup, setup, TextReader.Null, interactive: false);

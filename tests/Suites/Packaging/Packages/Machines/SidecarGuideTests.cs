@@ -23,6 +23,7 @@ public sealed class SidecarGuideTests
             cd /var/tmp; useradd postgres
             cat >grants.sql <<'END'
             {Manual.Fences(Guide, "sql")[0]}
+            {Manual.Fences(Guide, "sql")[1]}
             END
             cat >shop.json <<'END'
             {Manual.Fences(Guide, "jsonc")[0]}
