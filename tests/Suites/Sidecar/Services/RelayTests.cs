@@ -97,7 +97,7 @@ public sealed class RelayTests(Chain chain, ITestOutputHelper output) : ChainTes
             Assert.DoesNotContain(response.Headers, header => IsOfCcr(header.Key));
         });
 
-        Assert.Equal(isInTransaction ? [Work.Header] : [], got);
+        Assert.Equal(isInTransaction ? [Work.Header, "ccr-transaction-id"] : [], got.Order(StringComparer.Ordinal));
 
         static bool IsOfCcr(string header) => header.StartsWith("ccr", StringComparison.OrdinalIgnoreCase);
     }
