@@ -21,6 +21,9 @@ internal sealed class Conversation(
     private Attempt? _attempt;
     private bool _mayRetry = true, _isCommitting, _isOver;
 
+    /// <summary>The program has given up after the timeout. A service's error can come before the rollback.</summary>
+    private bool _wasLate;
+
     /// <summary>The program's answer to the last "open". An attempt can end before it comes.</summary>
     public Task<string?>? Answer { get; private set; }
 
@@ -62,7 +65,8 @@ internal sealed class Conversation(
         {
             // The program's last error is then only a consequence.
             ControlReply reply = ControlSocket.ReplyTo(e);
-            return reply.State == ControlReply.Failed && !_isCommitting && _attempt is { HasTimedOut: true }
+            return reply.State == ControlReply.Failed && !_isCommitting
+                && (_wasLate || _attempt is { HasTimedOut: true })
                 ? new(ControlReply.Failed) { Error = Attempt.TimedOut }
                 : reply;
         }
@@ -120,6 +124,7 @@ internal sealed class Conversation(
             },
             cancellation,
             isLate: () => Stopwatch.GetElapsedTime(began) >= _timeout);
+        _wasLate = !commits && Stopwatch.GetElapsedTime(began) >= _timeout;
         if (!commits)
         {
             throw attempt.Cause ?? new InvalidOperationException("The program has rolled the transaction back.");

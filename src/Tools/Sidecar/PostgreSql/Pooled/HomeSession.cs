@@ -47,10 +47,14 @@ internal sealed class HomeSession(ServerAddress server, EndPoint address, Stream
                 toProgram.AddReport("FATAL", "08006", $"The server of {server.Name} has closed the connection.");
                 isReady = false;
             }
-            else
+            else if (toServer.Count + toProgram.Count > 0)
             {
+                // This may also take an answer, so the loop looks again before it waits.
                 await Wire.FlushAsync(toServer, stop);
                 await program.FlushAsync(toProgram, stop);
+            }
+            else
+            {
                 await WaitAsync(program, stop);
             }
         }
