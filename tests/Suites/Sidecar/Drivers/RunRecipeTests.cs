@@ -127,6 +127,39 @@ public sealed class RunRecipeTests(Servers servers) : ClientTest(servers)
         Assert.Equal(end == "return" ? [Id] : [], await IdsAsync("orders", Id));
     }
 
+    [Theory]
+    [MemberData(nameof(Languages))]
+    public async Task A_connection_serves_further_transactions_until_the_sidecar_closes_it(string language)
+    {
+        using Socket listener = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        listener.Bind(new UnixDomainSocketEndPoint(Folder.PathOf("kept.sock")));
+        listener.Listen();
+        using TestProcess program = Start(language, Folder.PathOf("kept.sock"), runs: 3);
+        foreach (int transactions in (int[])[2, 1])
+        {
+            using Socket accepted = await listener.AcceptAsync(Wait.Token());
+            using Socket sidecar = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+            await sidecar.ConnectAsync(new UnixDomainSocketEndPoint(Shop.Socket));
+            _ = new NetworkStream(accepted).CopyToAsync(new NetworkStream(sidecar));
+            _ = new NetworkStream(sidecar).CopyToAsync(new NetworkStream(accepted));
+            for (int done = 0; done < transactions; done++)
+            {
+                string row = $"{Id}-{transactions}{done}";
+                await WorkAsync(await program.ReadLineAsync(), $"INSERT INTO ledger VALUES ('{row}')");
+                Assert.Equal("committed result", await EndWorkAsync(program, "return"));
+                if (done == transactions - 1)
+                {
+                    accepted.Shutdown(SocketShutdown.Both);
+                }
+
+                await program.Input.WriteLineAsync();
+            }
+        }
+
+        Assert.Equal(0, await program.ExitCodeAsync());
+        Assert.Equal([$"{Id}-10", $"{Id}-20", $"{Id}-21"], await IdsAsync("orders", Id));
+    }
+
     /// <summary>Returns the program's next line, which is a new token or the outcome.</summary>
     private static async Task<string?> EndWorkAsync(TestProcess program, string how)
     {
@@ -134,9 +167,10 @@ public sealed class RunRecipeTests(Servers servers) : ClientTest(servers)
         return await program.ReadLineAsync();
     }
 
-    private TestProcess Start(string language, string socket, string options = "{}")
+    private TestProcess Start(string language, string socket, string options = "{}", int runs = 1)
     {
-        TestCommand command = Folder.Command(language, language == "node" ? "outcome.mjs" : "outcome.py", options);
+        TestCommand command =
+            Folder.Command(language, language == "node" ? "outcome.mjs" : "outcome.py", options, $"{runs}");
         command.Environment["CCR_SOCKET"] = socket;
         return (command with { Pipes = Pipes.All }).Start();
     }

@@ -1,4 +1,5 @@
-// outcome.mjs OPTIONS: each run of the work prints its token, and reads "return" or "throw". The outcome comes last.
+// outcome.mjs OPTIONS RUNS: each attempt prints its token, and reads "return" or "throw". Each run prints its outcome,
+// and then waits for a line.
 import { createInterface } from 'node:readline';
 import { run } from './ccr.mjs';
 
@@ -12,9 +13,12 @@ async function work(token) {
   return 'result';
 }
 
-try {
-  console.log('committed', await run(work, JSON.parse(process.argv[2])));
-} catch (error) {
-  console.log(error.state, error.code ?? '-', error.cause === thrown ? 'thrown' : '-');
+for (let left = Number(process.argv[3]); left > 0; left--) {
+  try {
+    console.log('committed', await run(work, JSON.parse(process.argv[2])));
+  } catch (error) {
+    console.log(error.state, error.code ?? '-', error.cause === thrown ? 'thrown' : '-');
+  }
+  await orders.next();
 }
 input.close();

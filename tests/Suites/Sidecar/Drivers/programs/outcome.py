@@ -1,4 +1,7 @@
-"""outcome.py OPTIONS: each run of the work prints its token, and reads "return" or "throw". The outcome comes last."""
+"""outcome.py OPTIONS RUNS: each attempt prints its token, and reads "return" or "throw".
+
+Each run prints its outcome, and then waits for a line.
+"""
 import json
 import sys
 
@@ -14,7 +17,9 @@ def work(token: str) -> str:
     return "result"
 
 
-try:
-    print("committed", ccr.run(work, json.loads(sys.argv[1])))
-except ccr.TransactionError as error:
-    print(error.state, error.code or "-", "thrown" if error.__cause__ is THROWN else "-")
+for _ in range(int(sys.argv[2])):
+    try:
+        print("committed", ccr.run(work, json.loads(sys.argv[1])), flush=True)
+    except ccr.TransactionError as error:
+        print(error.state, error.code or "-", "thrown" if error.__cause__ is THROWN else "-", flush=True)
+    input()
