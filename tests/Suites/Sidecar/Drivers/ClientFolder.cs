@@ -20,8 +20,13 @@ public sealed class ClientFolder : IDisposable
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("ccr-clients-");
 
-    public ClientFolder() => Array.ForEach(
-        Sources, source => Copy(new DirectoryInfo(Path.Combine(ThisBuild.RepositoryRoot, source)), _folder));
+    public ClientFolder()
+        : this(Sources)
+    {
+    }
+
+    public ClientFolder(params string[] sources) => Array.ForEach(
+        sources, source => Copy(new DirectoryInfo(Path.Combine(ThisBuild.RepositoryRoot, source)), _folder));
 
     public string PathOf(string name) => Path.Combine(_folder.FullName, name);
 
