@@ -20,9 +20,11 @@ public sealed class Campaign(Action<string> say)
     private const string Python = "/usr/bin/python3", Psycopg = "/usr/lib/python3/dist-packages/psycopg/__init__.py";
     private static readonly TimeSpan s_limit = TimeSpan.FromMinutes(2);
     private static readonly string s_samples = Path.Combine(ThisBuild.RepositoryRoot, "samples", "languages");
+    private static readonly string s_demo = Path.Combine(ThisBuild.RepositoryRoot, "demo", "Languages");
     private static readonly string s_shop = Path.Combine(ThisBuild.Artifacts, "demo-languages");
 
     private readonly ConcurrentDictionary<string, string> _reports = [];
+    private readonly ConcurrentBag<string> _noted = [];
     private readonly int _billingPort = KeptPort.Take();
     private PostgreSqlCluster _orders = null!, _accounts = null!;
     private SidecarProcess _shopSidecar = null!, _billingSidecar = null!;
@@ -77,7 +79,7 @@ public sealed class Campaign(Action<string> say)
     private static async Task InstallShopAsync()
     {
         Directory.CreateDirectory(s_shop);
-        foreach (string file in (string[])["package.json", "ccr.mjs", "../../demo/Languages/shop.mjs"])
+        foreach (string file in (string[])["package.json", "frameworks/ccr-express.cjs", $"{s_demo}/shop.mjs"])
         {
             File.Copy(Path.Combine(s_samples, file), Path.Combine(s_shop, Path.GetFileName(file)), overwrite: true);
         }
@@ -90,12 +92,12 @@ public sealed class Campaign(Action<string> say)
     private static async Task<string> CreateAsync(PostgreSqlCluster server, string database)
     {
         await server.ExecuteAsync($"CREATE DATABASE {database}");
-        await server.ExecuteAsync("CREATE TABLE ledger (id text)", database);
+        await server.ExecuteAsync("CREATE TABLE ledger (id text); CREATE TABLE notes (id text)", database);
         return $"Ccr:Databases:{database}:Connection={server.TcpConnectionString(database)}";
     }
 
-    private static async Task<string[]> IdsAsync(PostgreSqlCluster server, string database) =>
-        (await server.ScalarAsync("SELECT string_agg(id, ' ') FROM ledger", database))
+    private static async Task<string[]> IdsAsync(PostgreSqlCluster server, string database, string table) =>
+        (await server.ScalarAsync($"SELECT string_agg(id, ' ') FROM {table}", database))
             .Split(' ', StringSplitOptions.RemoveEmptyEntries);
 
     private static async Task KillAsync(TestProcess program)
@@ -126,18 +128,31 @@ public sealed class Campaign(Action<string> say)
                 ["CCR_SOCKET"] = _shopSidecar.Socket,
                 ["CCR_CALLS"] = $"http://127.0.0.1:{_shopSidecar.CallsPort}",
                 ["PGPORT"] = $"{_shopSidecar.PostgreSqlPort}",
+                ["PGUSER"] = "ccr",
             },
             Pipes = Pipes.All,
-            OnOutput = line => _reports[line.Split(' ')[1]] = line.Split(' ')[0],
+            OnOutput = line => Record(line.Split(' ')[0], line.Split(' ')[1]),
         }.Start();
         return Task.CompletedTask;
     }
 
+    private void Record(string state, string id)
+    {
+        if (state == "noted")
+        {
+            _noted.Add(id);
+        }
+        else
+        {
+            _reports[id] = state;
+        }
+    }
+
     private Task StartBillingAsync()
     {
-        _billing = new TestCommand(Python, "-B", Path.Combine(s_samples, "billing.py"), $"{_billingPort}")
+        _billing = new TestCommand(Python, "-B", Path.Combine(s_demo, "billing.py"), $"{_billingPort}")
         {
-            Environment = { ["PGPORT"] = $"{_billingSidecar.PostgreSqlPort}" },
+            Environment = { ["PGPORT"] = $"{_billingSidecar.PostgreSqlPort}", ["PGUSER"] = "ccr" },
         }.Start();
         return _billing.ExpectLineAsync("Billing listens", s_limit);
     }
@@ -159,7 +174,10 @@ public sealed class Campaign(Action<string> say)
         await _shop.WaitAsync(s_limit);
         await UntilAsync("no branch is prepared", async () =>
             (await _orders.ScalarAsync(Prepared), await _accounts.ScalarAsync(Prepared)) == ("0", "0"));
-        return Tally.Of(_reports, await IdsAsync(_orders, "orders"), await IdsAsync(_accounts, "accounts"));
+        return Tally
+            .Of(_reports, await IdsAsync(_orders, "orders", "ledger"), await IdsAsync(_accounts, "accounts", "ledger"))
+            .WithNotes(
+                _noted, await IdsAsync(_orders, "orders", "notes"), await IdsAsync(_accounts, "accounts", "notes"));
     }
 
     private Task UntilAsync(string what, Func<Task<bool>> condition) =>

@@ -15,8 +15,8 @@ using PosixSignalRegistration onTermination = PosixSignalRegistration.Create(Pos
 try
 {
     Console.WriteLine("""
-        Starting a Node.js shop (demo/Languages/shop.mjs) and a Python service (samples/languages/billing.py).
-        Each has a sidecar and a PostgreSQL server. An order and its charge are one transaction.
+        Starting a Node.js shop (demo/Languages/shop.mjs) and a Python service (demo/Languages/billing.py).
+        Each has a pool, a sidecar and a PostgreSQL server. An order and its charge are one transaction.
 
         """);
     Tally tally = await new Campaign(Console.WriteLine).RunAsync(
@@ -28,6 +28,7 @@ try
         Orders whose outcome it did not learn: {tally.Unknown}
         The databases have {tally.Orders} orders and {tally.Charges} charges, and nothing is in doubt.
         Split orders: {tally.Split}   doubled orders: {tally.Doubled}   wrong reports: {tally.Misreported}
+        Ordinary writes on the same pools: {tally.Notes}   lost or doubled: {tally.WrongNotes}
         {(tally.Holds ? "Every order has its charge, and every charge has its order." : "FAILED")}
         """);
     return tally.Holds ? 0 : 1;

@@ -12,7 +12,13 @@ namespace Ccr.Demo.Languages;
 public sealed record Tally(
     int Committed, int Failed, int Unknown, int Orders, int Charges, int Split, int Doubled, int Misreported)
 {
-    public bool Holds => (Split, Doubled, Misreported) == (0, 0, 0);
+    /// <summary>The ordinary writes that were reported as done. They share the transactions' pools.</summary>
+    public int Notes { get; private init; }
+
+    /// <summary>Those of them that a database lacks, or has more than once.</summary>
+    public int WrongNotes { get; private init; }
+
+    public bool Holds => (Split, Doubled, Misreported, WrongNotes) == (0, 0, 0, 0);
 
     /// <param name="reports">The last state that the shop has printed for each order.</param>
     /// <param name="orders">The IDs in the shop's database.</param>
@@ -33,6 +39,14 @@ public sealed record Tally(
             stored.Count(id => reports.GetValueOrDefault(id) is null or "failed")
                 + reports.Count(report => report.Value == "committed" && !stored.Contains(report.Key)));
     }
+
+    /// <param name="noted">The IDs of the ordinary writes that were reported as done.</param>
+    /// <param name="databases">The IDs in each database.</param>
+    public Tally WithNotes(IReadOnlyCollection<string> noted, params string[][] databases) => this with
+    {
+        Notes = noted.Count,
+        WrongNotes = databases.SelectMany(ids => noted.Except(ids).Concat(Repeated(ids))).Distinct().Count(),
+    };
 
     private static IEnumerable<string> Repeated(string[] ids) =>
         ids.CountBy(id => id).Where(id => id.Value > 1).Select(id => id.Key);

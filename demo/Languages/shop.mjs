@@ -2,28 +2,31 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import pg from 'pg';
-import { run } from './ccr.mjs';
+import { run } from './ccr-express.cjs';
 
 const CLIENTS = 6;
 let isOpen = true;
 process.stdin.on('end', () => { isOpen = false; }).resume();
 
-async function order(token, id, isCancelled) {
-  const db = new pg.Client({ host: '127.0.0.1', database: 'orders', user: token });
-  db.on('error', () => {}); // The query fails too.
-  await db.connect();
-  try {
-    await db.query('INSERT INTO ledger (id) VALUES ($1)', [id]);
-  } finally {
-    await db.end();
-  }
-  const response = await fetch(`${process.env.CCR_CALLS}/billing/charges/${id}`, {
-    method: 'POST',
-    headers: { 'ccr-transaction': token },
-  });
+// Transactions and ordinary work share this pool. A lost connection also fails its query.
+const pool = new pg.Pool({ host: '127.0.0.1', database: 'orders', max: 4 }).on('error', () => {});
+
+async function post(path) {
+  const response = await fetch(`${process.env.CCR_CALLS}/billing/${path}`, { method: 'POST' });
   const text = await response.text();
   if (!response.ok) throw new Error(`Billing answered ${response.status}: ${text}`);
+}
+
+async function order(id, isCancelled) {
+  await pool.query('INSERT INTO ledger (id) VALUES ($1)', [id]);
+  await post(`charges/${id}`);
   if (isCancelled) throw new Error('The customer has cancelled the order.');
+}
+
+async function note(id) {
+  await pool.query('INSERT INTO notes (id) VALUES ($1)', [id]);
+  await post(`notes/${id}`);
+  await report('noted', id);
 }
 
 // Node.js may buffer its output. An order must not begin before its line is written.
@@ -34,13 +37,14 @@ async function client() {
     const id = randomUUID();
     await report('begun', id);
     try {
-      await run(token => order(token, id, count % 10 === 0));
+      await run(() => order(id, count % 10 === 0));
       await report('committed', id);
     } catch (error) {
       console.error(`${error.message} ${error.cause?.message ?? ''}`);
       await report(error.state, id);
       await pause(100);
     }
+    await note(id).catch(error => console.error(error.message));
   }
 }
 

@@ -3,7 +3,10 @@ using Xunit.Abstractions;
 
 namespace Ccr.Sidecar.Tests.Services;
 
-/// <summary>A Node.js caller and a Python service, while programs, sidecars and database servers are killed.</summary>
+/// <summary>
+/// A Node.js caller and a Python service, while programs, sidecars and database servers are killed. Both do ordinary
+/// work on the pools that their transactions use.
+/// </summary>
 [Trait("Category", "Long")]
 public sealed class LedgerTests(ITestOutputHelper output)
 {
@@ -25,7 +28,7 @@ public sealed class LedgerTests(ITestOutputHelper output)
             .RunAsync(rounds);
 
         output.WriteLine($"{tally}");
-        Assert.True(tally is { Holds: true, Failed: > 0, Unknown: > 0 }, $"{tally}");
+        Assert.True(tally is { Holds: true, Failed: > 0, Unknown: > 0, Notes: > 0 }, $"{tally}");
     }
 
     [Fact]

@@ -23,4 +23,13 @@ public sealed class TallyTests
             state is null ? [] : new Dictionary<string, string> { ["7"] = state },
             [.. Enumerable.Repeat("7", orders)],
             [.. Enumerable.Repeat("7", charges)]).Holds);
+
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(0, false)]
+    [InlineData(2, false)]
+    public void A_reported_ordinary_write_is_in_each_database_once(int rows, bool holds) => Assert.Equal(
+        holds,
+        Tally.Of(new Dictionary<string, string>(), [], [])
+            .WithNotes(["7"], ["7"], [.. Enumerable.Repeat("7", rows)]).Holds);
 }
