@@ -1,6 +1,6 @@
-using System.Collections.Concurrent;
 using System.Runtime.ExceptionServices;
 using System.Security.Cryptography;
+using Ccr.Client;
 
 namespace Ccr.Sidecar;
 
@@ -8,36 +8,69 @@ namespace Ccr.Sidecar;
 /// One run of the program's work: an attempt of a caller, or one request to a service. Connections and calls that show
 /// its token work in the transaction in which it was created.
 /// </summary>
-internal sealed class Attempt : IDisposable
+/// <param name="stopped">Cancelled when the transaction is rolled back.</param>
+/// <param name="isLate">Returns true once the transaction's time is up, if that is known here.</param>
+internal sealed class Attempt(CancellationToken stopped, Func<bool>? isLate = null) : IDisposable
 {
-    public const string NotOpen =
-        "No open transaction has this token. Connect in each transaction, and do not keep the connection.";
+    public const string TimedOut = "The transaction has reached its timeout (timeoutMs), and was rolled back.";
 
+    public const string RolledBackAtCaller =
+        $"{RolledBack} Its caller gets the reason, such as its timeout (timeoutMs).";
+
+    public const string NotOpen =
+        "No open transaction has this token. After a transaction, leave it or close the connection.";
+
+    private const string RolledBack = "The transaction was rolled back while the program worked.";
     private const string TokenPrefix = Ccr.Http.LostTransaction.TokenPrefix;
     private const int TokenDigits = 32;
 
     private readonly ExecutionContext _transaction = ExecutionContext.Capture()!;
+    private readonly TransactionContext? _context = TransactionContext.Current;
     private readonly CancellationTokenSource _closing = new();
     private readonly TaskCompletionSource _unused = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly ConcurrentDictionary<string, SemaphoreSlim> _turns = new(concurrencyLevel: 1, capacity: 3);
     private readonly Lock _lock = new();
     private HashSet<string>? _requests;
     private Exception? _failure, _unfinished;
     private int _users;
     private bool _isClosed;
+    private bool? _hasTimedOut;
 
     public string Token { get; } = TokenPrefix + RandomNumberGenerator.GetHexString(TokenDigits, lowercase: true);
 
     public bool IsUsed { get; private set; }
 
+    /// <summary>Null for a caller's attempt.</summary>
+    public RequestOutcome? Outcome { get; set; }
+
+    /// <summary>Why the work cannot commit, or null.</summary>
+    public Exception? Obstacle => _failure ?? _unfinished;
+
     /// <summary>Cancelled when the work has ended.</summary>
     public CancellationToken Closing => _closing.Token;
 
-    /// <summary>The last error that the program got. If the program gives up, this error decides the retry.</summary>
+    /// <summary>Cancelled when the transaction is rolled back, also after the work has ended.</summary>
+    public CancellationToken Stopped => stopped;
+
+    /// <summary>True if the timeout has caused the rollback. The first answer after the rollback stays.</summary>
+    public bool HasTimedOut => stopped.IsCancellationRequested && (_hasTimedOut ??= isLate?.Invoke() == true);
+
+    /// <summary>The error for a statement or a call that comes after <see cref="Closing"/>.</summary>
+    public string WhyClosed => !stopped.IsCancellationRequested ? NotOpen
+        : HasTimedOut ? TimedOut
+        : _context is TransactionContext.Root root ? $"{RolledBack} {root.Action.RolledBackBecause?.Text}".TrimEnd()
+        : RolledBackAtCaller;
+
+    /// <summary>
+    /// The last error that the program got. If the program gives up, this error decides the retry. A later statement or
+    /// call that succeeds clears it, because the program has then handled the error.
+    /// </summary>
     public Exception? LastError { get; set; }
 
     /// <summary>The reason to report if the program gives up.</summary>
-    public Exception? Cause => _failure ?? LastError;
+    public Exception? Cause => _failure ?? LastError ?? _unfinished;
+
+    public static bool IsToken(string text) =>
+        text.Length == TokenPrefix.Length + TokenDigits && text.StartsWith(TokenPrefix, StringComparison.Ordinal);
 
     /// <summary>The transaction must roll back, whatever the program answers.</summary>
     public Exception Fail(Exception why) => Interlocked.CompareExchange(ref _failure, why, null) ?? why;
@@ -53,7 +86,7 @@ internal sealed class Attempt : IDisposable
 
     public void ThrowIfFailed() => Throw(_failure);
 
-    public void ThrowUnlessComplete() => Throw(_failure ?? _unfinished);
+    public void ThrowUnlessComplete() => Throw(Obstacle);
 
     /// <summary>Runs code in the transaction, as if the work had started it.</summary>
     /// <exception cref="InvalidOperationException">The work has ended.</exception>
@@ -61,7 +94,7 @@ internal sealed class Attempt : IDisposable
     {
         lock (_lock)
         {
-            _users += _isClosed ? throw new InvalidOperationException(NotOpen) : 1;
+            _users += _isClosed ? throw new InvalidOperationException(WhyClosed) : 1;
             IsUsed = true;
         }
 
@@ -83,32 +116,21 @@ internal sealed class Attempt : IDisposable
         }
     }
 
-    /// <summary>The same for a connection to a database, of which only one works at a time.</summary>
-    public Task UseAsync(string database, Func<Task> use) => UseAsync(async () =>
-    {
-        SemaphoreSlim turn = _turns.GetOrAdd(database, static _ => new(1, 1));
-        if (!await turn.WaitAsync(SidecarLimits.Turn, Closing))
-        {
-            throw Fail($"Another connection to {database} is still open in this transaction. Use one at a time.");
-        }
-
-        try
-        {
-            ThrowUnlessComplete();
-            await use();
-        }
-        finally
-        {
-            turn.Release();
-        }
-    });
-
     /// <summary>Records a call. Returns false if an identical one was sent before.</summary>
     public bool TryAddRequest(string fingerprint)
     {
         lock (_lock)
         {
             return (_requests ??= []).Add(fingerprint);
+        }
+    }
+
+    /// <summary>The service has undone a call, so it may be sent again.</summary>
+    public void RemoveRequest(string fingerprint)
+    {
+        lock (_lock)
+        {
+            _requests?.Remove(fingerprint);
         }
     }
 

@@ -1,7 +1,5 @@
 using System.Data;
 using System.Diagnostics;
-using System.Net;
-using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Ccr.Databases.Testing;
@@ -9,7 +7,7 @@ using Npgsql;
 
 namespace Ccr.Sidecar.Tests;
 
-/// <summary>Large results, many connections, and a server with TLS and SCRAM.</summary>
+/// <summary>Large results, and a server with TLS and SCRAM.</summary>
 [Trait("Category", "Long")]
 public sealed class LimitTests(Servers servers) : SidecarTest(servers)
 {
@@ -44,49 +42,44 @@ public sealed class LimitTests(Servers servers) : SidecarTest(servers)
         Assert.Equal("committed", (await transaction.SendAsync("commit")).State);
         using Process process = Process.GetProcessById(sidecar.Process.Id);
         Assert.InRange(process.PeakWorkingSet64, 0, 150 << 20);
+        await AssertPasswordIsCheckedAsync(sidecar);
     }
 
     [Fact]
-    public async Task A_second_connection_to_a_database_waits_and_then_fails_the_transaction()
+    public async Task A_connection_that_waits_for_an_idle_BEGIN_fails_the_transaction()
     {
         using ProgramTransaction transaction = await ProgramTransaction.BeginAsync(Shop);
         using RawDriver first = await RawDriver.OpenAsync(transaction, "orders");
+        await first.QueryAsync("BEGIN");
 
-        PostgresException error = await Assert.ThrowsAsync<PostgresException>(() => transaction.OpenAsync("orders"));
+        PostgresException error =
+            await Assert.ThrowsAsync<PostgresException>(() => transaction.ExecuteAsync("orders", "SELECT 1"));
 
-        Assert.Contains("one at a time", error.Message, StringComparison.Ordinal);
+        Assert.Contains("idle after its BEGIN", error.Message, StringComparison.Ordinal);
         Assert.Equal("failed", (await transaction.SendAsync("commit")).State);
     }
 
     [Fact]
-    public async Task Connections_beyond_the_limit_are_refused()
+    public async Task A_connection_waits_for_a_long_statement_of_another()
     {
-        await using SidecarProcess sidecar = await SidecarProcess.StartAsync("crowded", Servers.Setting("orders"));
-        List<Socket> silent = [];
-        try
-        {
-            for (int count = 0; count < SidecarLimits.Connections; count++)
-            {
-                await ConnectAsync(new IPEndPoint(IPAddress.Loopback, sidecar.PostgreSqlPort));
-                await ConnectAsync(new UnixDomainSocketEndPoint(sidecar.Socket));
-            }
+        using ProgramTransaction transaction = await ProgramTransaction.BeginAsync(Shop);
+        using RawDriver first = await RawDriver.OpenAsync(transaction, "orders");
+        await first.SendAsync([.. Frontend.Query("DO $$BEGIN RAISE NOTICE 'a'; PERFORM pg_sleep(6); END$$")], 'N');
 
-            using RawDriver driver = await RawDriver.OpenAsync(sidecar.PostgreSqlPort, Frontend.Startup("user\0x\0"));
-            using ProgramTransaction transaction = await ProgramTransaction.BeginAsync(sidecar);
+        Assert.Equal(1, await transaction.ExecuteAsync("orders", "SELECT 1"));
+    }
 
-            Assert.Equal("E:53300", Frontend.Short(Assert.Single(driver.Greeting)));
-            Assert.Contains("which is the limit", transaction.Reply.Error, StringComparison.Ordinal);
-        }
-        finally
-        {
-            silent.ForEach(one => one.Dispose());
-        }
+    /// <summary>An ordinary user gets the sidecar's TLS, and not its password.</summary>
+    private static async Task AssertPasswordIsCheckedAsync(SidecarProcess sidecar)
+    {
+        await using NpgsqlConnection own =
+            await ProgramTransaction.OpenAsync(sidecar.PostgreSqlPort, "accounts", "teller", "Password=secret");
+        await using NpgsqlCommand encrypted = new("SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()", own);
+        Assert.Equal(true, await encrypted.ExecuteScalarAsync());
 
-        Task ConnectAsync(EndPoint address)
-        {
-            silent.Add(new(address.AddressFamily, SocketType.Stream, ProtocolType.Unspecified));
-            return silent[^1].ConnectAsync(address);
-        }
+        PostgresException wrong = await Assert.ThrowsAsync<PostgresException>(
+            () => ProgramTransaction.OpenAsync(sidecar.PostgreSqlPort, "accounts", "teller", "Password=guess"));
+        Assert.Equal("28P01", wrong.SqlState);
     }
 
     private static async Task RequireTlsAsync(PostgreSqlCluster server)

@@ -144,15 +144,16 @@ public sealed class SessionTests(Servers servers) : SidecarTest(servers)
         {
             Assert.Contains(('S', "TimeZone\0Asia/Tokyo\0"), first.Greeting);
             Assert.Contains(('S', "application_name\0mine\0"), first.Greeting);
+            Assert.Equal("it's on", await first.ValueAsync("SHOW my.text"));
             await first.QueryAsync("SET application_name = 'other'");
         }
 
         using (RawDriver second = await RawDriver.OpenAsync(_transaction, "orders"))
         {
-            Assert.Contains(('S', "TimeZone\0Asia/Tokyo\0"), second.Greeting);
+            Assert.DoesNotContain(('S', "TimeZone\0Asia/Tokyo\0"), second.Greeting);
         }
 
-        Assert.Equal("it's on", await _transaction.ExecuteAsync("orders", "SHOW my.text"));
+        Assert.Equal("", await _transaction.ExecuteAsync("orders", "SHOW my.text"));
         Assert.Equal(name, await _transaction.ExecuteAsync("orders", Name));
     }
 
@@ -160,7 +161,7 @@ public sealed class SessionTests(Servers servers) : SidecarTest(servers)
     [InlineData("nowhere", "", "3D000")]
     [InlineData("orders", "replication\0database\0", "08P01")]
     [InlineData("orders", "no_such_setting\01\0", "42704")]
-    [InlineData("orders", "options\0-c default_transaction_isolation=serializable\0", "0A000")]
+    [InlineData("orders", "options\0-c default_transaction_read_only=on\0", "0A000")]
     public async Task A_wrong_startup_gets_its_error(string database, string more, string code)
     {
         using RawDriver driver = await RawDriver.OpenAsync(_transaction, database, more);

@@ -108,6 +108,8 @@ internal sealed partial class Detection(SeededTree tree, int seeds, int limitSec
         ],
         Detector.Artemis => [Program("Ccr.Artemis.Tests"), "Ccr.Artemis.Tests.ServerTests"],
         Detector.Standbys => ["test", Program("Ccr.Runtime.Tests"), "--filter", "ReaderWaitTests"],
+        Detector.Judge => [Program("Ccr.Sidecar.Tests"), "Ccr.Sidecar.Tests.Services.JudgeTests"],
+        Detector.Sessions => ["test", Program("Ccr.Sidecar.Tests"), "--filter", "Seeded|Differential|AdvisoryLock"],
         Detector.Core => [Program("Ccr.Core.Tests"), "Ccr.AtomicActions.Tests."],
         Detector.Files => [Program("Ccr.Storage.Tests"), "Ccr.Resources.Files.Tests."],
         _ => [Program("Ccr.Storage.Tests"), ".Damage."],

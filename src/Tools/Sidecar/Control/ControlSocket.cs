@@ -4,12 +4,14 @@ using Ccr.Client;
 
 namespace Ccr.Sidecar;
 
-/// <summary>The control socket. Each connection is one call of RunAsync, whose work the program does.</summary>
+/// <summary>The control socket. Each first line begins a <see cref="Conversation"/>, or a watch.</summary>
 /// <param name="ccr">The runtime.</param>
 /// <param name="attempts">The open attempts.</param>
 /// <param name="open">The line that opens an attempt, without its ID and its token.</param>
 internal sealed class ControlSocket(CcrRuntime ccr, OpenAttempts attempts, ControlReply open) : IConnectionHandler
 {
+    public const string Stopping = "The sidecar is stopping.";
+
     public ReadOnlyMemory<byte> Overloaded { get; } = new ControlReply(ControlReply.Failed)
     {
         Error = $"The sidecar has {SidecarLimits.Connections} open transactions, which is the limit.",
@@ -20,9 +22,8 @@ internal sealed class ControlSocket(CcrRuntime ccr, OpenAttempts attempts, Contr
     {
         FailedAttempt facts = FailedAttempt.Of(error);
         bool mayHaveCommitted = facts.IsOutcomeUnknown || facts.HasEffectOutside || facts.MayHaveLeftWrites;
-        string text = error is OperationCanceledException ? "The sidecar is stopping."
-            : error is TransactionAbortedException { InnerException: TimeoutException }
-                ? "The transaction has reached its timeout, and was rolled back."
+        string text = error is OperationCanceledException ? Stopping
+            : error is TransactionAbortedException { InnerException: TimeoutException } ? Attempt.TimedOut
             : TransientErrors.MessageOf(error);
         return new(mayHaveCommitted ? ControlReply.Unknown : ControlReply.Failed)
         {
@@ -32,87 +33,81 @@ internal sealed class ControlSocket(CcrRuntime ccr, OpenAttempts attempts, Contr
         };
     }
 
-    public Task ServeAsync(Stream stream, CancellationToken stop) =>
-        new Conversation(ccr, attempts, open, stream).RunAsync(stop);
-
-    private sealed class Conversation(CcrRuntime ccr, OpenAttempts attempts, ControlReply open, Stream stream)
+    public async Task ServeAsync(Stream stream, PortConnections.Connection connection)
     {
-        private readonly LineReader _lines = new(stream);
-
-        /// <summary>The program's answer to the last "open". An attempt can end before it comes.</summary>
-        private Task<string?>? _answer;
-        private string? _id;
-        private bool _mayRetry = true;
-
-        public async Task RunAsync(CancellationToken stop)
+        LineReader lines = new(stream);
+        for (bool isKept = false; await ReadAsync(stream, lines, isKept, connection.Stop) is { } first; isKept = true)
         {
-            ControlReply reply = new(ControlReply.Committed);
-            try
+            Task<string?>? answer;
+            using (connection.Hold())
             {
-                if (await ReadFirstAsync(stop) is not { } first)
-                {
-                    return;
-                }
-
-                CcrRunOptions options = BeginLine.Parse(first) with
-                {
-                    ShouldRetry = (_, isTransient) => isTransient && _mayRetry,
-                };
-                await ccr.RunAsync(AttemptAsync, options, stop);
-            }
-            catch (Exception e)
-            {
-                reply = ReplyTo(e);
+                Conversation? conversation =
+                    first.Watched is null ? new(attempts, open, stream, lines, first.Options) : null;
+                ControlReply outcome = await (conversation?.RunAsync(ccr, connection.Stop)
+                    ?? WatchAsync(first.Watched!, stream, connection.Stop));
+                await stream.WriteAsync(outcome.ToLine());
+                answer = conversation?.Answer;
             }
 
-            await stream.WriteAsync((reply with { Id = _id }).ToLine(), CancellationToken.None);
-
-            // A late answer must not meet a closed socket. The program would take that for an unknown outcome.
-            await Task.WhenAny(_answer ?? Task.CompletedTask).WaitAsync(stop);
-        }
-
-        private async Task<string?> ReadFirstAsync(CancellationToken stop)
-        {
-            try
+            // A late answer should not meet a closed socket, and must not count for the next transaction.
+            await Task.WhenAny(answer ?? Task.CompletedTask).WaitAsync(connection.Stop);
+            if (!first.Keeps || answer is { IsCompletedSuccessfully: false })
             {
-                return await _lines.ReadAsync().WaitAsync(SidecarLimits.Handshake, stop);
-            }
-            catch (TimeoutException)
-            {
-                throw new FormatException(
-                    $"No first line came within {SidecarLimits.Handshake.TotalSeconds} s. End it with a newline.");
+                return;
             }
         }
+    }
 
-        private async Task AttemptAsync(CancellationToken cancellation)
+    /// <summary>
+    /// Returns null if the connection is to be closed. A kept one that is idle closes without a word.
+    /// </summary>
+    private static async Task<BeginLine?> ReadAsync(
+        Stream stream, LineReader lines, bool isKept, CancellationToken stop)
+    {
+        try
         {
-            if (_answer is not null)
-            {
-                await CommitsAsync(cancellation); // the answer to the last attempt must not commit this one
-            }
+            return await (isKept ? lines.ReadAsync().WaitAsync(stop) : ReadFirstAsync(lines, stop)) is { } first
+                ? BeginLine.Parse(first)
+                : null;
+        }
+        catch (Exception e) when (e is FormatException || (e is OperationCanceledException && !isKept))
+        {
+            string why = e is FormatException ? e.Message : "The sidecar is stopping, or has too many connections.";
+            await stream.WriteAsync(
+                new ControlReply(ControlReply.Failed) { Error = why }.ToLine(), CancellationToken.None);
+            return null;
+        }
+    }
 
-            _id = TransactionContext.Current!.Id.ToString();
-            (Attempt attempt, bool commits) = await attempts.RunAsync(async attempt =>
-            {
-                _answer = _lines.ReadAsync();
-                await stream.WriteAsync((open with { Id = _id, Token = attempt.Token }).ToLine(), cancellation);
-                return await CommitsAsync(cancellation);
-            });
-            if (!commits)
-            {
-                throw attempt.Cause ?? new InvalidOperationException("The program has rolled the transaction back.");
-            }
-
-            attempt.ThrowUnlessComplete();
+    private async Task<ControlReply> WatchAsync(string token, Stream stream, CancellationToken stop)
+    {
+        Task<ControlReply> outcome;
+        try
+        {
+            outcome = (attempts.Find(token)?.Outcome ?? throw new InvalidOperationException(
+                "No running request has this token. Send watch before the response ends.")).WatchAsync();
+        }
+        catch (InvalidOperationException e)
+        {
+            return attempts.WhyEnded(token) is { } why
+                ? new(ControlReply.Failed) { Error = why }
+                : new(ControlReply.Unknown) { Error = e.Message };
         }
 
-        private async Task<bool> CommitsAsync(CancellationToken cancellation)
+        await stream.WriteAsync(new ControlReply(ControlReply.Watching).ToLine(), stop);
+        return await outcome.WaitAsync(stop);
+    }
+
+    private static async Task<string?> ReadFirstAsync(LineReader lines, CancellationToken stop)
+    {
+        try
         {
-            string? answer = await _answer!.WaitAsync(cancellation);
-            bool commits = "commit".Equals(answer, StringComparison.OrdinalIgnoreCase);
-            _mayRetry = commits || "rollback".Equals(answer, StringComparison.OrdinalIgnoreCase);
-            return _mayRetry ? commits : throw new InvalidOperationException(
-                answer is null ? "The program has closed its connection." : "The answer must be commit or rollback.");
+            return await lines.ReadAsync().WaitAsync(SidecarLimits.Handshake, stop);
+        }
+        catch (TimeoutException)
+        {
+            throw new FormatException(
+                $"No first line came within {SidecarLimits.Handshake.TotalSeconds} s. End it with a newline.");
         }
     }
 }

@@ -1,80 +1,167 @@
-using System.Runtime.InteropServices;
+using System.Data.Common;
 using Npgsql;
 
 namespace Ccr.Sidecar;
 
 /// <summary>Does the I/O of a <see cref="SessionMachine"/>, and tells the attempt what has happened.</summary>
-internal sealed class SessionRelay(Wire program, SessionMachine machine)
+internal sealed class SessionRelay(
+    CcrRuntime ccr, string database, Wire program, SessionMachine machine, Attempt attempt)
 {
-    private readonly List<Task> _pending = new(capacity: 5);
+    private static readonly TimeSpan BlockedPause = TimeSpan.FromMilliseconds(10);
+
+    private readonly MachinePump _pump = new(program, machine);
+    private readonly TaskCompletionSource _closing = new();
+    private Exception? _lastError;
+    private TimeSpan _blockedFor;
+    private volatile bool _hasTurn;
+
+    /// <summary>The branch opens at the connection's first turn, so a join alone costs nothing.</summary>
+    private LentSession _session = null!;
 
     /// <summary>Relays until the program closes its connection, or its work ends.</summary>
-    public async Task RunAsync(LentSession session, Attempt attempt)
+    public async Task RunAsync()
     {
-        TaskCompletionSource closing = new();
         using CancellationTokenRegistration registered = attempt.Closing.UnsafeRegister(
-            static signal => ((TaskCompletionSource)signal!).TrySetResult(), closing);
-        while (!machine.IsDetached)
+            static signal => ((TaskCompletionSource)signal!).TrySetResult(), _closing);
+        try
         {
-            while (Pump(server: null, closing.Task))
+            while (!machine.IsDetached)
             {
+                await StepAsync();
             }
 
-            if (!machine.IsIdle && !machine.IsBroken)
-            {
-                await ExchangeAsync(session, attempt, closing.Task);
-            }
-            else if (!machine.IsDetached)
-            {
-                await WaitAsync(server: null, closing.Task);
-            }
+            Report();
+        }
+        catch (Exception e)
+        {
+            attempt.Fail(e);
+            throw;
+        }
+        finally
+        {
+            EndTurn();
+        }
+    }
+
+    /// <summary>Cancels the statement of this connection, and of no other.</summary>
+    public Task CancelAsync() => _hasTurn ? _session.CancelAsync() : Task.CompletedTask;
+
+    private async Task StepAsync()
+    {
+        await CloseIfEndedAsync();
+        while (_pump.Move(server: null))
+        {
         }
 
+        _blockedFor = machine.BlockedBecause is null ? default : _blockedFor;
+        if (!machine.IsIdle && !machine.IsBroken)
+        {
+            await ExchangeAsync();
+        }
+        else if (machine.WantsTurn)
+        {
+            await TakeTurnAsync();
+        }
+        else if (!machine.IsDetached)
+        {
+            if (machine.TryEndTurn())
+            {
+                EndTurn();
+            }
+
+            await (machine.BlockedBecause is { } why ? WaitBlockedAsync(why) : _pump.WaitAsync(null, _closing.Task));
+        }
+    }
+
+    private void Report()
+    {
         if (machine.Violation is { } violation)
         {
-            attempt.Fail($"{session.Database}: {violation}");
+            attempt.Fail($"{database}: {violation}");
         }
         else if (machine.IsInOwnTransaction)
         {
             attempt.LeaveUnfinished(new InvalidOperationException(
-                $"{session.Database}: The driver's own transaction was neither committed nor rolled back.",
-                attempt.LastError));
+                $"{database}: The driver's own transaction was neither committed nor rolled back.",
+                _lastError));
         }
         else if (machine.HasFailed)
         {
-            attempt.LeaveUnfinished(
-                attempt.LastError ?? new InvalidOperationException($"{session.Database}: A statement has failed."));
+            attempt.LeaveUnfinished(_lastError ?? attempt.LastError
+                ?? new InvalidOperationException($"{database}: A statement has failed."));
         }
     }
 
-    /// <summary>
-    /// Answers a connection that has outlived its transaction. Closing it at once would crash programs whose driver
-    /// raises an event for that.
-    /// </summary>
-    public async Task RunDetachedAsync(CancellationToken stop)
+    /// <summary>What the program has sent before the end of its work is in the socket by now.</summary>
+    private async ValueTask CloseIfEndedAsync()
     {
-        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        limit.CancelAfter(SidecarLimits.KeptConnection);
-        while (!machine.IsFinished)
+        if (_closing.Task.IsCompleted && !machine.IsClosed)
         {
-            if (!Pump(server: null, closing: null))
+            await program.DrainAsync();
+            if (program.HasEnded)
             {
-                await WaitAsync(server: null, other: null).WaitAsync(limit.Token);
+                machine.Leave(program.Input);
+            }
+
+            machine.Close(program.Input, attempt.WhyClosed);
+        }
+    }
+
+    private async Task TakeTurnAsync()
+    {
+        try
+        {
+            _session ??= await LentSession.OpenAsync(ccr, database, attempt.Closing);
+            if (!(_hasTurn = await _session.Turn.TakeAsync(attempt.Closing)))
+            {
+                Fail($"Another connection to {database} is idle after its BEGIN, and both share one session. End that "
+                    + "transaction first, or do this work on its connection.");
+            }
+            else if (attempt.Obstacle is { } obstacle)
+            {
+                machine.GiveUp(obstacle.Message);
+            }
+            else
+            {
+                machine.TakeTurn(_session.Shared);
             }
         }
-
-        await program.FlushAsync(machine.ToProgram, limit.Token);
+        catch (OperationCanceledException) when (attempt.Closing.IsCancellationRequested)
+        {
+            _closing.TrySetResult();
+        }
+        catch (Exception e)
+        {
+            attempt.Fail(e);
+            machine.GiveUp(e.Message, (e as DbException)?.SqlState);
+        }
     }
 
-    private async Task ExchangeAsync(LentSession session, Attempt attempt, Task closing)
+    /// <summary>The other connection may be about to release its lock or its cursor, or to close.</summary>
+    private async Task WaitBlockedAsync(string why)
+    {
+        await Task.Delay(BlockedPause, CancellationToken.None);
+        if ((_blockedFor += BlockedPause) > SidecarLimits.Turn)
+        {
+            Fail($"{database}: {why}");
+        }
+    }
+
+    private void Fail(string why)
+    {
+        attempt.Fail(why);
+        machine.GiveUp(why);
+    }
+
+    private async Task ExchangeAsync()
     {
         bool hasBegun = false;
         try
         {
-            await session.RunAsync(async () =>
+            await _session.RunAsync(async () =>
             {
                 hasBegun = true;
-                if (await RelayAsync(session, attempt, closing) is { } error)
+                if (await RelayAsync() is { } error)
                 {
                     throw error;
                 }
@@ -83,22 +170,28 @@ internal sealed class SessionRelay(Wire program, SessionMachine machine)
         catch (Exception e) when (hasBegun && !machine.IsBroken)
         {
             bool isConsequence = e is PostgresException { SqlState: ServerError.InFailedTransaction };
-            attempt.LastError = isConsequence ? attempt.LastError ?? e : e;
+            attempt.LastError = _lastError = isConsequence ? _lastError ?? attempt.LastError ?? e : e;
         }
         catch (Exception e)
         {
             attempt.Fail(e);
-            machine.Break(e.Message);
+            machine.Break(attempt.Stopped.IsCancellationRequested && !hasBegun ? attempt.WhyClosed : e.Message);
+        }
+
+        if (machine.HasGoneOn)
+        {
+            (attempt.LastError, _lastError, machine.HasGoneOn) = (null, null, false);
         }
     }
 
     /// <summary>Relays until the session is idle, or discards it. Returns the error for Ccr, or null.</summary>
-    private async Task<Exception?> RelayAsync(LentSession session, Attempt attempt, Task closing)
+    private async Task<Exception?> RelayAsync()
     {
-        Wire server = session.Wire;
+        Wire server = _session.Wire;
         try
         {
-            await RelayUntilIdleAsync(server, closing);
+            _session.Turn.NoteMove(machine.AwaitsServer);
+            await RelayUntilIdleAsync(server);
         }
         catch (Exception e)
         {
@@ -110,35 +203,42 @@ internal sealed class SessionRelay(Wire program, SessionMachine machine)
             attempt.WithoutToken(last.Message), last.Severity, last.Severity, last.Code);
         if (!machine.IsBroken)
         {
-            session.Remember(machine.Leftovers);
             return error;
         }
 
         bool isLost = last is { EndsSession: true } || server.HasEnded;
-        error = machine.HasEndedBranch ? session.ReportEffect(machine.Violation!)
+        error = machine.HasEndedBranch ? _session.ReportEffect(machine.Violation!)
             : last is { EndsSession: true } ? error!
             : isLost ? new NpgsqlException(
-                $"The connection to {session.Database} was lost.", server.Failure ?? new EndOfStreamException())
-            : new InvalidOperationException($"{session.Database}: {machine.Violation ?? machine.BrokenBecause}");
-        await session.DiscardAsync(error, isBusy: !isLost);
+                $"The connection to {database} was lost.", server.Failure ?? new EndOfStreamException())
+            : new InvalidOperationException($"{database}: {machine.Violation ?? machine.BrokenBecause}");
+        program.BeginWrite(machine.ToProgram); // the program need not wait for a frozen server
+        await _session.DiscardAsync(error, isBusy: !isLost);
         return error;
     }
 
-    private async Task RelayUntilIdleAsync(Wire server, Task closing)
+    /// <summary>The sidecar's own last statements have no limit but that of the transaction.</summary>
+    private async Task RelayUntilIdleAsync(Wire server)
     {
-        Task? deadline = null;
+        Task? deadline = null, stopped = null;
         while (!machine.IsBroken)
         {
-            bool hasMoved = Pump(server, closing);
+            await CloseIfEndedAsync();
+            bool hasMoved = Pump(server);
             if (machine.IsIdle && server is { Reading: null, Writing: null, Input.IsEmpty: true })
             {
                 return;
             }
 
-            deadline ??= machine.IsClosed ? Task.Delay(SidecarLimits.LastStatement) : null;
+            stopped ??= machine.IsClosed ? Task.Delay(Timeout.Infinite, attempt.Stopped) : null;
+            deadline ??= stopped is not null && (machine.IsRunning || stopped.IsCompleted)
+                ? Task.Delay(SidecarLimits.LastStatement / (stopped.IsCompleted ? 4 : 1), CancellationToken.None)
+                : null;
             if (deadline is { IsCompleted: true })
             {
-                machine.Break("A statement was still running when the work or its connection ended.");
+                machine.Break(stopped!.IsCompleted
+                    ? attempt.WhyClosed
+                    : "A statement was still running when the work or its connection ended.");
             }
             else if (!hasMoved && server.HasEnded)
             {
@@ -146,60 +246,28 @@ internal sealed class SessionRelay(Wire program, SessionMachine machine)
             }
             else if (!hasMoved && !machine.IsBroken)
             {
-                await WaitAsync(server, deadline ?? closing);
+                await _pump.WaitAsync(server, deadline ?? stopped ?? _closing.Task);
             }
         }
     }
 
-    /// <summary>Moves the bytes that can move without waiting. Returns true if there were any.</summary>
-    private bool Pump(Wire? server, Task? closing)
+    private bool Pump(Wire server)
     {
-        bool hasMoved = program.Collect() | (server?.Collect() == true);
-        int fromServer = server is null ? 0 : machine.FromServer(server.Input);
-        server?.Consume(fromServer);
-        if (closing is { IsCompleted: true })
+        bool hasMoved = _pump.Move(server);
+        if (hasMoved)
         {
-            machine.Close();
+            _session.Turn.NoteMove(machine.AwaitsServer);
         }
 
-        int fromProgram = machine.FromProgram(program.Input);
-        program.Consume(fromProgram);
-        if (program.HasEnded)
-        {
-            machine.Leave();
-        }
-
-        hasMoved |= !machine.IsBroken && server?.BeginWrite(machine.ToServer) == true;
-        return program.BeginWrite(machine.ToProgram) | hasMoved || fromServer + fromProgram > 0;
+        return hasMoved;
     }
 
-    /// <summary>The server is read only while a response is due, so that no read has to be cancelled.</summary>
-    private Task WaitAsync(Wire? server, Task? other)
+    private void EndTurn()
     {
-        if (!machine.IsFinished)
+        if (_hasTurn)
         {
-            program.BeginRead(machine.NeedsMoreOfMessage);
+            _hasTurn = false;
+            _session.Turn.Release();
         }
-
-        if (server is not null && (machine.AwaitsServer || !server.Input.IsEmpty) && machine.ToProgram.HasRoom)
-        {
-            server.BeginRead(needsMore: false);
-        }
-
-        _pending.Clear();
-        foreach (Task? one in (ReadOnlySpan<Task?>)[program.Reading, program.Writing, server?.Reading, server?.Writing])
-        {
-            if (one is not null)
-            {
-                _pending.Add(one);
-            }
-        }
-
-        if (other is not null)
-        {
-            _pending.Add(other);
-        }
-
-        return Task.WhenAny(CollectionsMarshal.AsSpan(_pending));
     }
 }
