@@ -11,6 +11,7 @@ const CALLS = new URL(process.env.CCR_CALLS ?? 'http://127.0.0.1:3500').origin;
 const FAILED = { state: 'failed', error: 'No connection to the sidecar. The transaction did not commit.' };
 const UNKNOWN = { state: 'unknown', error: 'No answer from the sidecar. The transaction may have committed.' };
 const ENDED = 'ended'; // The sidecar rejects this token, so work that comes too late fails.
+const UNKNOWN_SETTING = '42704';
 
 // A scope is one attempt of a caller, or one request to a service.
 const scopes = new AsyncLocalStorage();
@@ -128,7 +129,9 @@ for (const { Client } of [pg, pg.native].filter(Boolean)) {
     const wanted = token() ?? '', args = bound(rest), last = joins.get(this);
     if (!last && !wanted) return query(config, ...args);
     if (last?.token !== wanted) {
-      const set = () => query(`SET ccr_transaction = '${wanted}'`);
+      const set = () => query(`SET ccr_transaction = '${wanted}'`).catch(error => {
+        if (wanted || error.code !== UNKNOWN_SETTING) throw error; // A real server has nothing to leave.
+      });
       const join = { token: wanted, done: last ? last.done.then(set, set) : set() };
       join.done.catch(() => { join.token = null; }); // The next query tries again.
       joins.set(this, join);

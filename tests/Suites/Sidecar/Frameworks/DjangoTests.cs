@@ -9,6 +9,9 @@ public sealed class DjangoTests(Stage stage) : FrameworkTest(stage)
 {
     protected override int RollbackHooks => 0;
 
+    [Fact]
+    public Task A_connection_that_opens_again_joins_again() => AssertReconnectionJoinsAsync();
+
     protected override Task<string[]> PrepareAsync(ClientFolder folder) =>
         Task.FromResult<string[]>([Python, "django_app.py"]);
 }

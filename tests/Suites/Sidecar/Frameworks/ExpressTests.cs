@@ -18,6 +18,10 @@ public abstract class ExpressTest(Stage stage, string orm) : FrameworkTest(stage
 
 [Trait("Category", "Long")]
 [Needs("node npm")]
+public sealed class ExpressPgTests(Stage stage) : ExpressTest(stage, "pg");
+
+[Trait("Category", "Long")]
+[Needs("node npm")]
 public sealed class ExpressKnexTests(Stage stage) : ExpressTest(stage, "knex");
 
 [Trait("Category", "Integration")]

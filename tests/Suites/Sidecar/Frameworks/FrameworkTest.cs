@@ -48,6 +48,26 @@ public abstract class FrameworkTest(Stage stage) : StageTest(stage)
         await AssertRowsAsync(orders: "ID ID-after ID-before ID-own", stock: "ID ID-hook", accounts: "ID");
     }
 
+    [Fact]
+    public async Task A_caller_runs_no_hook_after_an_unknown_outcome_and_logs_it()
+    {
+        int before = Stage.Log.AsSpan().Count(" is unknown");
+        Assert.Equal("unknown", await PostAsync(null, "run", "hooked,careless"));
+
+        await UntilAsync("the log says so", () => Stage.Log.AsSpan().Count(" is unknown") > before);
+        await AssertHooksAsync(Id, commits: 0, rollbacks: 0);
+    }
+
+    [Fact]
+    public async Task A_database_past_the_sidecar_takes_only_ordinary_work()
+    {
+        await PostAsync(null, "work", "direct", OK, $"{Id}-1");
+        Assert.Equal("failed", await PostAsync(null, "run", "direct"));
+        await PostAsync(null, "work", "direct", OK, $"{Id}-2");
+
+        await AssertRowsAsync(orders: "ID-1 ID-2 ID-after ID-before");
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -199,6 +219,17 @@ public abstract class FrameworkTest(Stage stage) : StageTest(stage)
         await EndAsync(transaction, commits: true);
 
         await AssertRowsAsync();
+    }
+
+    /// <summary>For the frameworks whose connections can open again.</summary>
+    protected async Task AssertReconnectionJoinsAsync()
+    {
+        using ProgramTransaction transaction = await BeginAsync();
+        await PostAsync(transaction, "work", "reconnect,write");
+        await AssertRowsAsync();
+        await EndAsync(transaction, commits: true);
+
+        await AssertRowsAsync("ID", "ID");
     }
 
     protected int Logged(string line) => Stage.Log.Split('\n').Count(one => one == line);

@@ -11,6 +11,9 @@ public sealed class LaravelTests(Stage stage) : FrameworkTest(stage)
     [Fact]
     public Task Work_after_the_response_fails() => AssertLateWorkFailsAsync();
 
+    [Fact]
+    public Task A_connection_that_opens_again_joins_again() => AssertReconnectionJoinsAsync();
+
     protected override Task<string[]> PrepareAsync(ClientFolder folder) =>
         Task.FromResult<string[]>(["php", "-S", $"127.0.0.1:{Stage.Port}", "laravel_app.php"]);
 }

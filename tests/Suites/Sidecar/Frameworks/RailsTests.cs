@@ -43,6 +43,9 @@ public sealed class RailsTests(Stage stage) : FrameworkTest(stage)
         await UntilAsync("the callback reads the file", () => Logged($"uploaded {Id}") == 1);
     }
 
+    [Fact]
+    public Task A_connection_that_opens_again_joins_again() => AssertReconnectionJoinsAsync();
+
     protected override Task<string[]> PrepareAsync(ClientFolder folder) => Task.FromResult<string[]>(
         ["puma", "-e", "production", "-t", "3:3", "-b", $"tcp://127.0.0.1:{Stage.Port}", "rails_app.ru"]);
 }

@@ -61,8 +61,12 @@ public sealed class RedmineTests(Stage stage) : StageTest(stage)
             echo secret >config/secret_key.txt
             echo 'production: { adapter: postgresql, host: 127.0.0.1, username: ccr, database: stock }' \
               >config/database.yml
-            echo "default: { email_delivery: { delivery_method: :file, file_settings: { location: $PWD/mails } } }" \
-              >config/configuration.yml
+            cat >config/configuration.yml <<END
+            default:
+              email_delivery:
+                delivery_method: :file
+                file_settings: { location: $PWD/mails }
+            END
             """).RunAsync();
         TestCommand setUp = await Stage.UnprivilegedAsync(
             "ruby", "-C", "redmine", "-r", "./config/environment", "../redmine_setup.rb");

@@ -58,6 +58,7 @@ public sealed class Stage : IAsyncLifetime
         await Servers.InitializeAsync();
         await Servers.First.ExecuteAsync(Functions, "orders");
         _billing.MapPost("/charges/{id}", ChargeAsync);
+        _billing.MapPost("/careless", () => "It has neither used nor returned its token.");
         _billing.MapGet("/away/{id}", (string id) => Results.Redirect($"{_elsewhere.Urls.First()}/billing/away/{id}"));
         _elsewhere.MapGet("/billing/away/{id}", (string id, HttpRequest request) =>
             Elsewhere.Enqueue((id, request.Headers["ccr-transaction"])));
@@ -99,6 +100,7 @@ public sealed class Stage : IAsyncLifetime
         TestCommand command = Folder.Command(Sidecar, words);
         (command.Environment["PORT"], command.Environment["HOME"]) = ($"{Port}", Folder.PathOf(""));
         command.Environment["TMPDIR"] = Folder.PathOf("");
+        command.Environment["DIRECT_PORT"] = $"{Servers.First.Port}";
         return command;
     }
 

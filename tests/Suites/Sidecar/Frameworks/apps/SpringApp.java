@@ -10,8 +10,8 @@ import javax.servlet.http.*;
 import javax.sql.DataSource;
 import org.eclipse.jetty.server.Server;
 import org.eclipse.jetty.servlet.*;
-import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.beans.factory.support.BeanDefinitionBuilder;
+import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.transaction.PlatformTransactionManager;
@@ -48,10 +48,11 @@ public class SpringApp extends HttpServlet {
     }
 
     public static void main(String[] args) throws Exception {
-        for (String name : new String[] {"orders", "stock"}) {
+        for (String name : new String[] {"orders", "stock", "direct"}) {
+            String port = System.getenv(name.equals("direct") ? "DIRECT_PORT" : "PGPORT");
             String url = "jdbc:postgresql://127.0.0.1:%s/%s?user=ccr&prepareThreshold=1";
             CONTEXT.registerBeanDefinition(name, BeanDefinitionBuilder.rootBeanDefinition(HikariDataSource.class)
-                .addPropertyValue("jdbcUrl", url.formatted(System.getenv("PGPORT"), name))
+                .addPropertyValue("jdbcUrl", url.formatted(port, name.replace("direct", "orders")))
                 .addPropertyValue("maximumPoolSize", 3).getBeanDefinition());
         }
         CONTEXT.registerBeanDefinition("manager", BeanDefinitionBuilder
@@ -125,6 +126,9 @@ public class SpringApp extends HttpServlet {
                 }
                 case "conflict" -> orders.execute("SELECT conflict()");
                 case "call" -> http.postForObject(BILLING + "/charges/" + id, "", String.class);
+                case "careless" -> http.postForObject(BILLING + "/careless", "", String.class);
+                case "direct" -> new JdbcTemplate(CONTEXT.getBean("direct", DataSource.class))
+                    .update("INSERT INTO ledger VALUES (?)", id);
                 case "away" -> http.getForObject(BILLING + "/away/" + id, String.class);
                 default -> throw new IllegalStateException("The work has failed.");
             }

@@ -16,7 +16,11 @@ from django.urls import path
 CALLS = os.environ["CCR_CALLS"]
 SIDECAR = {"ENGINE": "django.db.backends.postgresql", "HOST": "127.0.0.1", "USER": "ccr", "CONN_MAX_AGE": None}
 settings.configure(
-    DATABASES={"default": SIDECAR | {"NAME": "orders"}, "stock": SIDECAR | {"NAME": "stock"}},
+    DATABASES={
+        "default": SIDECAR | {"NAME": "orders"},
+        "stock": SIDECAR | {"NAME": "stock"},
+        "direct": SIDECAR | {"NAME": "orders", "PORT": os.environ["DIRECT_PORT"]},
+    },
     MIDDLEWARE=["ccr_django.middleware", "__main__.early"],
     ROOT_URLCONF="__main__",
     SECRET_KEY="test",
@@ -78,6 +82,9 @@ STEPS = {
     "fail": fail,
     "conflict": lambda _: connection.cursor().execute("SELECT conflict()"),
     "call": lambda id: requests.post(f"{CALLS}/billing/charges/{id}").raise_for_status(),
+    "careless": lambda _: requests.post(f"{CALLS}/billing/careless"),
+    "direct": lambda id: Entry.objects.using("direct").create(id=id),
+    "reconnect": lambda _: (Entry.objects.exists(), connection.close()),
     "away": lambda id: requests.get(f"{CALLS}/billing/away/{id}").raise_for_status(),
 }
 

@@ -1,13 +1,33 @@
 // The application of FrameworkTest, in Express. Its argument names the ORM.
 import { afterCommit, middleware, run } from './ccr-express.cjs';
+import { once } from 'node:events';
 import express from 'express';
 
-const { CCR_CALLS, PGPORT: port, PORT } = process.env;
+const { CCR_CALLS, DIRECT_PORT, PGPORT, PORT } = process.env;
 const host = '127.0.0.1', user = 'ccr', max = 3;
 
 // Each opens a database. `own` inserts a row in a transaction of the ORM, with hooks, and then calls `last` in it.
 const orms = {
-  async knex(database) {
+  async pg(database, port) {
+    const { Pool, Query } = (await import('pg')).default;
+    const pool = new Pool({ host, port, user, database, max });
+    async function withClient(work) {
+      const client = await pool.connect();
+      return work(client).finally(() => client.release());
+    }
+    const transaction = (begin, text, last) => withClient(client => client.query(begin)
+      .then(() => client.query(text)).then(last)
+      .then(() => client.query('COMMIT'), error => client.query('ROLLBACK').then(() => Promise.reject(error))));
+    return {
+      sql: text => withClient(client => once(client.query(new Query(text)), 'end')),
+      strict: text => transaction('BEGIN ISOLATION LEVEL SERIALIZABLE', text),
+      insert: id => new Promise((resolve, reject) => pool.query('SELECT 1', () =>
+        pool.query('INSERT INTO ledger VALUES ($1)', [id], error => error ? reject(error) : resolve()))),
+      own: (id, hooks, last) => transaction('BEGIN', `INSERT INTO ledger VALUES ('${id}')`, last)
+        .then(() => afterCommit(hooks.committed, hooks.undone)),
+    };
+  },
+  async knex(database, port) {
     const knex = (await import('knex')).default({
       client: 'pg', connection: { host, port, user, database }, pool: { min: 0, max },
     });
@@ -19,7 +39,7 @@ const orms = {
         .then(() => afterCommit(hooks.committed, hooks.undone)),
     };
   },
-  async sequelize(database) {
+  async sequelize(database, port) {
     const { Sequelize, DataTypes } = await import('sequelize');
     const db = new Sequelize({
       dialect: 'postgres', host, port, username: user, database, pool: { max }, logging: false,
@@ -37,7 +57,7 @@ const orms = {
       }),
     };
   },
-  async typeorm(database) {
+  async typeorm(database, port) {
     const { DataSource, EntitySchema } = await import('typeorm');
     const entities = [new EntitySchema({ name: 'ledger', columns: { id: { type: 'text', primary: true } } })];
     const db = new DataSource({ type: 'postgres', host, port, username: user, database, entities, poolSize: max });
@@ -59,7 +79,9 @@ const orms = {
     };
   },
 };
-const [orders, stock] = await Promise.all(['orders', 'stock'].map(orms[process.argv[2]]));
+const open = orms[process.argv[2]];
+const orders = await open('orders', PGPORT), stock = await open('stock', PGPORT);
+const direct = await open('orders', DIRECT_PORT);
 
 async function call(path, method) {
   const response = await fetch(`${CCR_CALLS}/billing/${path}`, { method });
@@ -77,6 +99,8 @@ const steps = {
   fail: () => Promise.reject(new Error('The work has failed.')),
   conflict: () => orders.sql('SELECT conflict()'),
   call: id => call(`charges/${id}`, 'POST'),
+  careless: () => call('careless', 'POST'),
+  direct: id => direct.insert(id),
   away: id => call(`away/${id}`, 'GET'),
 };
 

@@ -54,6 +54,9 @@ function step(string $step, string $id): void
         'fail' => throw new Exception('The work has failed.'),
         'conflict' => DB::select('SELECT conflict()'),
         'call' => Http::post("$billing/charges/$id")->throw(),
+        'careless' => Http::post("$billing/careless"),
+        'direct' => Entry::on('direct')->create(['id' => $id]),
+        'reconnect' => [Entry::count(), DB::reconnect()],
         'away' => Http::get("$billing/away/$id")->throw(),
     };
 }
@@ -69,6 +72,7 @@ $app->instance('config', new Illuminate\Config\Repository([
     'database' => ['default' => 'orders', 'connections' => [
         'orders' => ['database' => 'orders'] + $sidecar,
         'stock' => ['database' => 'stock'] + $sidecar,
+        'direct' => ['database' => 'orders', 'port' => getenv('DIRECT_PORT')] + $sidecar,
     ]],
     'logging' => ['default' => 'errorlog', 'channels' => ['errorlog' => ['driver' => 'errorlog']]],
     'view' => ['paths' => [], 'compiled' => __DIR__],

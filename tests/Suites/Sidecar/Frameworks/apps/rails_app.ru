@@ -8,6 +8,7 @@ FileUtils.mkdir_p("config/initializers")
 FileUtils.cp("ccr_rails.rb", "config/initializers")
 sidecar = { "adapter" => "postgresql", "host" => "127.0.0.1", "username" => "ccr", "pool" => 6 }
 databases = %w[orders stock].to_h { |name| [name, sidecar.merge("database" => name)] }
+databases["direct"] = databases["orders"].merge("port" => ENV.fetch("DIRECT_PORT"))
 File.write("config/database.yml", JSON.generate("production" => databases))
 
 Early = Struct.new(:app) do
@@ -46,6 +47,11 @@ end
 
 class Stock < StockRecord
   self.table_name = "ledger"
+end
+
+class DirectRecord < ActiveRecord::Base
+  self.abstract_class = true
+  connects_to database: { writing: :direct }
 end
 
 class HookJob < ActiveJob::Base
@@ -109,6 +115,12 @@ class WorkController < ActionController::API
     location = URI(Net::HTTP.start("127.0.0.1", URI(CALLS).port) { |http| http.request(request) }["Location"])
     Net::HTTP.start(location.host, location.port) { |http| http.request(request) }.value
   end
+
+  def step_careless(_) = Net::HTTP.post_form(URI("#{CALLS}/billing/careless"), {})
+
+  def step_direct(id) = DirectRecord.connection.execute("INSERT INTO ledger VALUES ('#{id}')")
+
+  def step_reconnect(_) = Order.connection.reconnect!
 
   def step_save(_) = Order.exists?(params[:id]) || @record.save!
 
