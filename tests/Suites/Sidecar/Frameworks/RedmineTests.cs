@@ -10,6 +10,7 @@ namespace Ccr.Sidecar.Tests.Frameworks;
 public sealed class RedmineTests(Stage stage) : StageTest(stage)
 {
     private const string Installed = "/usr/share/redmine", Instance = "redmine/instances/default";
+    private const string Migrate = "ActiveRecord::Base.connection.migration_context.migrate";
 
     private string[] Attachments => TextsIn("files");
 
@@ -68,9 +69,12 @@ public sealed class RedmineTests(Stage stage) : StageTest(stage)
                 file_settings: { location: $PWD/mails }
             END
             """).RunAsync();
-        TestCommand setUp = await Stage.UnprivilegedAsync(
-            "ruby", "-C", "redmine", "-r", "./config/environment", "../redmine_setup.rb");
-        await (setUp with { Limit = TimeSpan.FromMinutes(5) }).RunAsync();
+        foreach (string step in (string[])[Migrate, "load '../redmine_setup.rb'"])
+        {
+            string[] words = ["ruby", "-C", "redmine", "-r", "./config/environment", "-e", step];
+            await (await Stage.UnprivilegedAsync(words)).RunAsync();
+        }
+
         return ["puma", "--dir", "redmine", "-e", "production", "-b", $"tcp://127.0.0.1:{Stage.Port}"];
     }
 

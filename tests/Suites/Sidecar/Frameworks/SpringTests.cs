@@ -18,6 +18,14 @@ public sealed class SpringTests(Stage stage) : FrameworkTest(stage)
 
     protected override int CommitHooks => 2;
 
+    [Fact]
+    public async Task A_connection_that_is_already_checked_out_joins_and_leaves()
+    {
+        await PostAsync(null, "held", "fail");
+
+        await AssertRowsAsync(orders: "ID-after ID-before");
+    }
+
     protected override async Task<string[]> PrepareAsync(ClientFolder folder)
     {
         string path = string.Join(':', Libraries.Select(name => $"{Jars}/{name}.jar").Append("."));

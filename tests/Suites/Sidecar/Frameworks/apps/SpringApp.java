@@ -85,6 +85,7 @@ public class SpringApp extends HttpServlet {
                 orders.update("INSERT INTO ledger VALUES (?)", id + "-after");
                 response.getWriter().print(state);
             }
+            case "/held" -> holdConnection(id);
             case "/stream" -> {
                 response.flushBuffer();
                 work(steps, id);
@@ -93,6 +94,24 @@ public class SpringApp extends HttpServlet {
                 work(steps, id);
                 response.setStatus(Integer.parseInt(request.getParameter("status")));
             }
+        }
+    }
+
+    /** One statement of one connection writes before, in and after a transaction that rolls back. */
+    static void holdConnection(String id) throws IOException {
+        try (var connection = orders.getDataSource().getConnection();
+                var insert = connection.prepareStatement("INSERT INTO ledger VALUES (?)")) {
+            insert.setString(1, id + "-before");
+            insert.execute();
+            insert.setString(1, id);
+            try {
+                Ccr.run(() -> insert.executeUpdate() + work("fail", id));
+            } catch (Ccr.TransactionError error) {
+                insert.setString(1, id + (error.getCause() instanceof IllegalStateException ? "-after" : "-wrong"));
+                insert.execute();
+            }
+        } catch (Exception error) {
+            throw new IOException(error);
         }
     }
 

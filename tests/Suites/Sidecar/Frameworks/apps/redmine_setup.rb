@@ -1,7 +1,4 @@
-# Prepares an empty database for RedmineTests: a project, and a member who gets a mail for each new issue.
-ActiveRecord::Migration.verbose = false
-ActiveRecord::Base.connection.migration_context.migrate
-ActiveRecord::Base.descendants.each(&:reset_column_information)
+# The data of RedmineTests: a project, and a member who gets a mail for each new issue.
 Redmine::DefaultData::Loader.load("en")
 Setting.rest_api_enabled = "1"
 User.find_by!(login: "admin").update!(must_change_passwd: false)
