@@ -45,7 +45,7 @@ module Ccr
       sidecar&.close
     end
 
-    def connections = CONNECTIONS.keys.select { |connection| connection.owner == Thread.current }
+    def connections = CONNECTIONS.keys.select { |one| CONNECTIONS[one] && one.owner == Thread.current }
 
     private
 
@@ -163,7 +163,7 @@ module Ccr
 
   module Connection
     def ccr_join
-      CONNECTIONS[self] = self
+      CONNECTIONS[self] = true
       return unless (token = Ccr.token)
 
       @ccr_joined = true
@@ -183,6 +183,11 @@ module Ccr
     rescue ActiveRecord::ActiveRecordError
       disconnect!
     end
+
+    # A connection that its pool has dropped still has an owner.
+    def disconnect! = super.tap { CONNECTIONS[self] = @ccr_joined = false }
+
+    def discard! = super.tap { CONNECTIONS[self] = @ccr_joined = false }
   end
 
   module Reconnection
@@ -239,11 +244,11 @@ ActiveSupport.on_load(:active_record) do
   require "active_record/connection_adapters/postgresql_adapter"
   prepend Ccr::Record
   adapter = ActiveRecord::ConnectionAdapters::AbstractAdapter
-  adapter.include Ccr::Connection
+  adapter.prepend Ccr::Connection
   adapter.set_callback :checkout, :after, :ccr_join
   adapter.set_callback :checkin, :before, :ccr_leave
   ActiveRecord::ConnectionAdapters::PostgreSQLAdapter.prepend Ccr::Reconnection
-  ObjectSpace.each_object(adapter, &:ccr_join) # An earlier initializer may have connected.
+  ObjectSpace.each_object(adapter).select(&:active?).each(&:ccr_join) # An earlier initializer may have connected.
 
   if ActiveRecord.respond_to?(:after_all_transactions_commit) # Rails 7.2 also has hooks without a record.
     ActiveRecord.singleton_class.prepend(Module.new do

@@ -64,8 +64,13 @@ public abstract class FrameworkTest(Stage stage) : StageTest(stage)
         await PostAsync(null, "work", "direct", OK, $"{Id}-1");
         Assert.Equal("failed", await PostAsync(null, "run", "direct"));
         await PostAsync(null, "work", "direct", OK, $"{Id}-2");
-
         await AssertRowsAsync(orders: "ID-1 ID-2 ID-after ID-before");
+
+        // The refused connection must not stay in the way of its thread.
+        for (int at = 0; at < 6; at++)
+        {
+            Assert.Equal("committed", await PostAsync(null, "run", "write", OK, $"{Id}-later{at}"));
+        }
     }
 
     [Theory]
