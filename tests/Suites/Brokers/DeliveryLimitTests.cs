@@ -115,7 +115,9 @@ public sealed class DeliveryLimitTests(SharedBroker shared) : ConsumerShop(share
     {
         await ReplaceQueueAsync(Queue, new()
         {
-            ["x-queue-type"] = "quorum", ["x-delivery-limit"] = 1, ["x-max-length"] = 2,
+            ["x-queue-type"] = "quorum",
+            ["x-delivery-limit"] = 1,
+            ["x-max-length"] = 2,
             ["x-overflow"] = "reject-publish",
         });
         await PublishAsync("1");

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 using System.Transactions;
 using Ccr.Client;
 
@@ -8,13 +9,14 @@ namespace Ccr.Sidecar;
 /// One call of RunAsync, whose work the program does. RunAsync waits for a database as long as it takes, so the
 /// program gets its outcome without it once the timeout is well past.
 /// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "Its token source has no timer and no link.")]
 internal sealed class Conversation(
     OpenAttempts attempts, ControlReply open, Stream stream, LineReader lines, CcrRunOptions options)
 {
     private readonly Lock _lock = new();
     private readonly TimeSpan _timeout = LimitOf(options.Timeout ?? TransactionManager.DefaultTimeout);
 
-    /// <summary>It has no timer and no link, and the run may outlive the conversation.</summary>
+    /// <summary>It is never disposed, because the run may outlive the conversation.</summary>
     private readonly CancellationTokenSource _abandoned = new();
     private long _began = Stopwatch.GetTimestamp();
     private AtomicAction? _action;

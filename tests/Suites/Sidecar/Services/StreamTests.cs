@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Net.WebSockets;
 using Grpc.Core;
 using Grpc.Net.Client;
@@ -123,6 +124,7 @@ public sealed class StreamTests(Deployment deployment) : IClassFixture<Deploymen
 
     /// <summary>Returns each word, and ends with an error.</summary>
     [BindServiceMethod(typeof(Echo), nameof(Bind))]
+    [SuppressMessage("Performance", "CA1852", Justification = "gRPC binds only virtual methods.")]
     internal class Echo
     {
         public static Method<string, string> Method { get; } = new(
