@@ -23,6 +23,33 @@ public sealed class CommandLineTests(Servers servers) : SidecarTest(servers)
     }
 
     [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public async Task A_connection_with_its_own_user_joins_too(int code)
+    {
+        string insert = $"-c \"INSERT INTO ledger VALUES ('{Id}')\"";
+        string join = "-c \"SET ccr_transaction = '$CCR_TOKEN'\"";
+        string script = $"{Psql} -U ccr orders {insert}; {Psql} -U ccr stock {join} {insert}; exit {code}";
+
+        await Command("run", "--", "sh", "-ec", script).RunAsync(code);
+
+        Assert.Equal(1 - code, (await IdsAsync("orders", Id)).Length);
+        Assert.Equal(1 - code, (await IdsAsync("stock", Id)).Length);
+    }
+
+    [Fact]
+    public async Task A_connection_with_another_user_fails_the_transaction()
+    {
+        await Servers.First.ExecuteAsync($"CREATE ROLE u{Id} LOGIN SUPERUSER");
+        string script = $"{Psql} -U u{Id} orders -c \"INSERT INTO ledger VALUES ('{Id}')\"; exit 0";
+
+        ProcessResult result = await Command("run", "--", "sh", "-c", script).RunAsync(1);
+
+        Assert.Contains($"ERROR:  Ccr: The user 'u{Id}' cannot join", result.Error, StringComparison.Ordinal);
+        Assert.Empty(await IdsAsync("orders", Id));
+    }
+
+    [Theory]
     [InlineData("RUN <FILE", 0)]
     [InlineData("cat FILE | RUN", 1)]
     public async Task A_retry_gets_the_same_input_or_does_not_run(string shell, int code)

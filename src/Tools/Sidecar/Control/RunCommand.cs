@@ -23,8 +23,8 @@ internal static class RunCommand
         {Usage}
 
         Runs the command in a transaction of the sidecar at PATH, by default $CCR_SOCKET or ccr.sock. The command gets
-        PGHOST, PGPORT, PGUSER, CCR_TOKEN and CCR_CALLS. Its exit code 0 commits. After a conflict it runs again.
-        The transaction continues the trace in $TRACEPARENT.
+        PGHOST, PGPORT, PGUSER, PGOPTIONS, CCR_TOKEN and CCR_CALLS. Its exit code 0 commits. After a conflict it runs
+        again. The transaction continues the trace in $TRACEPARENT.
 
         Exit codes: 0 committed; 1 rolled back; 2 the command line is wrong; 3 no sidecar; 4 the outcome is unknown.
         """;
@@ -143,6 +143,10 @@ internal static class RunCommand
         start.Environment["PGUSER"] = start.Environment["CCR_TOKEN"] = open.Token;
         start.Environment["PGSSLMODE"] = start.Environment["PGGSSENCMODE"] = "disable";
         start.Environment["CCR_CALLS"] = open.Calls;
+
+        // A connection that names its own user, as with psql -U, would otherwise commit by itself.
+        start.Environment["PGOPTIONS"] =
+            $"{Environment.GetEnvironmentVariable("PGOPTIONS")} -c {StartupMessage.TokenSetting}={open.Token}".Trim();
 
         // These would lead libpq to another server.
         start.Environment.Remove("PGHOSTADDR");

@@ -156,8 +156,13 @@ internal sealed class DriverPort(CcrRuntime ccr, OpenAttempts attempts) : IConne
                 PooledConnection pooled = new(ccr, attempts, server, login.User, program, home);
                 _cancelByKey[key] = pooled.CancelAsync;
                 SharedSession own = new(IsolationLevel.ReadCommitted, home.Parameters, hasPooler: false);
-                return await pooled.RunAsync(
-                    SessionMachine.AtHome(new(own, login.Settings, key, memory)), connection.Stop);
+                SessionMachine machine = SessionMachine.AtHome(new(own, login.Settings, key, memory));
+                if (login.Token != "")
+                {
+                    machine.JoinAtLogin(login.Token);
+                }
+
+                return await pooled.RunAsync(machine, connection.Stop);
             }
             finally
             {

@@ -83,7 +83,7 @@ public sealed class JoinTests(Servers servers) : SidecarTest(servers)
         }
 
         Assert.Equal("C:SET Z:T", await driver.QueryAsync(stay));
-        Assert.Equal("E:25001", await driver.QueryAsync(move));
+        Assert.Equal("E:25001 Z:E", await driver.QueryAsync(move));
         await transaction.SendAsync("commit");
         Assert.Equal("", await RowsAsync());
     }

@@ -26,6 +26,9 @@ internal sealed partial class SessionMachine
     /// </summary>
     private bool _isMovedByQuery;
 
+    /// <summary>True if the connection's login has asked for the join, so that no statement needs an answer.</summary>
+    private bool _isMovedByLogin;
+
     /// <summary>Begins in the connection's own session, whose server has just accepted its user.</summary>
     private SessionMachine(SessionStart start, Home home)
     {
@@ -44,6 +47,7 @@ internal sealed partial class SessionMachine
     private SessionMachine(SessionMachine last, Home home, string token)
     {
         (_start, _home, _token, _isMovedByQuery) = (last._start, home, token, last._isMovedByQuery);
+        _isMovedByLogin = last._isMovedByLogin;
         (ToProgram, ToServer, _statements) = (last.ToProgram, last.ToServer, last._statements);
         (_parameters, _told, _startup) = (last._parameters, last._told, last._startup);
         _settings = last.IsInOwnTransaction ? last._savepoints[0].Settings : last._settings with { Locals = [] };
@@ -75,13 +79,24 @@ internal sealed partial class SessionMachine
 
     public static SessionMachine AtHome(SessionStart start) => new(start, new Home());
 
+    /// <summary>Asks to join before the connection's first statement.</summary>
+    public void JoinAtLogin(string token)
+    {
+        (NextToken, _isMovedByLogin) = (token, true);
+        GiveUp(Attempt.NotOpen);
+    }
+
     /// <summary>The machine for <see cref="NextToken"/>. After a token, call <see cref="AnswerJoin"/>.</summary>
     public SessionMachine Next() => new(this, _home!, NextToken!);
 
     /// <param name="refusal">Null if the connection has moved. Otherwise all its statements get this error.</param>
     public void AnswerJoin(string? refusal)
     {
-        if (refusal is null)
+        if (_isMovedByLogin)
+        {
+            _isMovedByLogin = false;
+        }
+        else if (refusal is null)
         {
             ToProgram.Add(Backend.CommandComplete, "SET\0");
         }
@@ -89,6 +104,10 @@ internal sealed partial class SessionMachine
         {
             ToProgram.AddReport("ERROR", EndedCode, refusal);
             _skips = !_isMovedByQuery;
+        }
+
+        if (refusal is not null)
+        {
             GiveUp(refusal);
         }
 
@@ -139,6 +158,12 @@ internal sealed partial class SessionMachine
         {
             // The driver would take its later statements for a part of that transaction.
             const string Why = "ccr_transaction cannot change inside BEGIN. Join before it, and leave after its end.";
+            if (isQuery) // psycopg2 hides a FATAL error behind the closed connection
+            {
+                ToProgram.AddReport("ERROR", "25001", Why);
+                ToProgram.Add(Backend.ReadyForQuery, [(byte)Backend.InFailedTransaction]);
+            }
+
             Finish("25001", Why);
             Refuse("25001", Why);
         }

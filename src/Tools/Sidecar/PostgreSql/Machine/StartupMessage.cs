@@ -6,6 +6,9 @@ namespace Ccr.Sidecar;
 /// <summary>The first message of a driver's connection.</summary>
 internal abstract record StartupMessage
 {
+    /// <summary>"ccr-sidecar run" puts its token here. Other servers accept the name, because it has a dot.</summary>
+    public const string TokenSetting = "ccr.token";
+
     private const int CancelCode = 80877102, TlsCode = 80877103, GssCode = 80877104, HeaderBytes = 8;
 
     public static ReadOnlyMemory<byte> TlsRequest { get; } = Write(TlsCode, default);
@@ -77,7 +80,7 @@ internal abstract record StartupMessage
             }
         }
 
-        return login;
+        return login.Settings.Remove(TokenSetting, out string? token) ? login with { Token = token } : login;
     }
 
     /// <summary>As in PostgreSQL, a parameter of its own wins over the same one in the options.</summary>
@@ -143,6 +146,9 @@ internal abstract record StartupMessage
         public string User { get; init; } = "";
 
         public string Database { get; init; } = "";
+
+        /// <summary>The token that a connection with an ordinary user joins at once, or an empty one.</summary>
+        public string Token { get; init; } = "";
 
         /// <summary>The run-time parameters, a byte to a character.</summary>
         public Dictionary<string, string> Settings { get; } = new(StringComparer.OrdinalIgnoreCase);
