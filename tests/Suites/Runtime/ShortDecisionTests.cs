@@ -81,7 +81,7 @@ public sealed class ShortDecisionTests(Servers servers, ITestOutputHelper output
             "commits wait");
 
         Task first = SellAsync(ccr, 1, "local");
-        const string Cancel = $"SELECT pg_cancel_backend(pid) {Waiting} AND query LIKE 'SAVEPOINT%'";
+        const string Cancel = $"SELECT pg_cancel_backend(pid) {Waiting} AND query LIKE '%SAVEPOINT%'";
         await Until.TrueAsync(async () => await server.ScalarAsync(Cancel) != "", "the first sale waits");
         await first;
         await SellAsync(ccr, 2, "local");
