@@ -218,9 +218,9 @@ internal sealed partial class XaBranch
 
         isClean &= OnePhase is not { } local || await local.EndAsync().ConfigureAwait(false);
         isClean &= NpgsqlNames.Readers.ProblemOf(Inner) is null; // an old reader would show the next user's rows
-        if (isClean && !Where.Sessions.Pins && Connection.CleanUp is { } cleanUp)
+        if (isClean && !Where.Sessions.Pins && Connection.ResetsSession && Where.Engine is XaDialect dialect)
         {
-            _ = CleanUpAndReturnAsync(cleanUp());
+            _ = CleanUpAndReturnAsync(dialect.ResetSessionAsync(Inner));
             return;
         }
 

@@ -94,6 +94,9 @@ public abstract partial class XaDialect
     /// <summary>Undoes <see cref="AddGuardAsync"/>, and returns the text for the present transaction.</summary>
     internal virtual ValueTask<string?> RemoveGuardsAsync(DbConnection connection, CancellationToken cancel) => default;
 
+    /// <summary>Gives an idle session the state of a new one. If this fails, the session must be closed.</summary>
+    internal virtual Task ResetSessionAsync(DbConnection connection) => Task.FromException(new NotSupportedException());
+
     /// <summary>The level that a branch has, if it has begun with Unspecified or ReadUncommitted.</summary>
     internal virtual Task<IsolationLevel> EffectiveLevelAsync(
         DbConnection connection, IsolationLevel begunWith, CancellationToken cancel) => Task.FromResult(begunWith);

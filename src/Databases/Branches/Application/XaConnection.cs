@@ -132,7 +132,7 @@ public class XaConnection : DbConnection, IStatementOwner
     /// Cleans the session after the transaction, on its way back to the pool. Unlike <see cref="Releasing"/>, it holds
     /// up neither the other branches nor the caller.
     /// </summary>
-    internal Func<Task>? CleanUp { get; set; }
+    internal bool ResetsSession { get; set; }
 
     /// <summary>A guarded connection of the driver's class on the same session; null if the driver has none.</summary>
     private DbConnection? Lent => _lent ??= LentConnection.CopyOf(this, Scope);

@@ -26,10 +26,18 @@ public sealed partial class PostgreSqlDialect
     internal override ValueTask<string?> RemoveGuardsAsync(DbConnection connection, CancellationToken cancel) =>
         MarkAfterAsync(connection, "CLOSE ALL", blocks: false, cancel);
 
+    internal override async Task ResetSessionAsync(DbConnection connection) =>
+        await SenderFor(connection)
+            .SendAsync(connection, ["DISCARD ALL"], oneByOne: true, default, CancellationToken.None)
+            .ConfigureAwait(false);
+
+    private static CommitSender SenderFor(DbConnection connection) =>
+        (CommitSender?)NpgsqlSession.Of(connection) ?? new CommandSender();
+
     private static async ValueTask<string?> MarkAfterAsync(
         DbConnection connection, string statement, bool blocks, CancellationToken cancel)
     {
-        CommitSender sender = (CommitSender?)NpgsqlSession.Of(connection) ?? new CommandSender();
+        CommitSender sender = SenderFor(connection);
         DriverUse use = new() { Blocks = blocks };
         await sender.SendAsync(
             connection, [statement, new(TransactionMark) { HasRow = true }], oneByOne: false, use, cancel)

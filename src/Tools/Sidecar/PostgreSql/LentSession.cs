@@ -51,8 +51,7 @@ internal sealed class LentSession
 
         // Npgsql would clean the session only at its next use. A retry must not meet the locks of a rollback.
         connection.Releasing += released => Shared.HasLocks ? released.QueryAsync(LockSql.Release) : Task.CompletedTask;
-        connection.CleanUp = async () => await ((CommitSender?)NpgsqlSession.Of(inner) ?? new CommandSender())
-            .SendAsync(inner, ["DISCARD ALL"], oneByOne: true, default, CancellationToken.None);
+        connection.ResetsSession = true;
     }
 
     public int ProcessId { get; }

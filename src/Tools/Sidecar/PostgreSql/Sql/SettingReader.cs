@@ -1,5 +1,4 @@
 using System.Data;
-using Ccr.Resources.Xa;
 
 namespace Ccr.Sidecar;
 
@@ -8,8 +7,8 @@ internal static class SettingReader
 {
     private static readonly SqlStatement SetTransaction = new(SqlKind.SetTransaction, "SET");
 
-    /// <summary>The scanner is after SET.</summary>
-    public static SqlStatement ReadSet(PostgreSqlScanner words)
+    /// <summary>The words begin after SET.</summary>
+    public static SqlStatement ReadSet(SqlWords words)
     {
         string name = TakeSetting(ref words);
         bool isLocal = name == "local";
@@ -44,8 +43,8 @@ internal static class SettingReader
         };
     }
 
-    /// <summary>The scanner is after RESET.</summary>
-    public static SqlStatement ReadReset(PostgreSqlScanner words) => TakeSetting(ref words) switch
+    /// <summary>The words begin after RESET.</summary>
+    public static SqlStatement ReadReset(SqlWords words) => TakeSetting(ref words) switch
     {
         "all" => new(SqlKind.ResetAll),
         SettingSql.Transaction => Joining(""),
@@ -61,8 +60,8 @@ internal static class SettingReader
         value.TrimStart("'\"") is ['t' or 'T' or 'y' or 'Y' or '1', ..] or ['o' or 'O', 'n' or 'N', ..];
 
     /// <summary>Any other value stands for a token that is not open.</summary>
-    private static string TokenOf(PostgreSqlScanner words) =>
-        words.Token is not "'" ? SqlReader.TakeName(ref words)
+    private static string TokenOf(SqlWords words) =>
+        words.Token is not "'" ? words.TakeName()
         : words.Rest[1..].IndexOf('\'') is >= 0 and int end ? words.Rest.Slice(1, end).ToString()
         : "'";
 
@@ -75,12 +74,12 @@ internal static class SettingReader
     }
 
     /// <summary>Reads a name with dots, or the keywords that stand for a setting.</summary>
-    private static string TakeSetting(ref PostgreSqlScanner words)
+    private static string TakeSetting(ref SqlWords words)
     {
-        List<string> parts = [SqlReader.TakeName(ref words)];
+        List<string> parts = [words.TakeName()];
         while (words.Take("."))
         {
-            parts.Add(SqlReader.TakeName(ref words));
+            parts.Add(words.TakeName());
         }
 
         return SettingSql.Canonical(string.Join('.', parts)) switch

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text.RegularExpressions;
-using Ccr.Resources.Xa;
 
 namespace Ccr.Sidecar;
 
@@ -19,7 +18,7 @@ internal static partial class SqlCalls
     public static bool MayBeIn(string sql) => sql.AsSpan().ContainsAny(Signs);
 
     /// <summary>Adds the calls in the rest of a statement to its meaning.</summary>
-    public static SqlStatement Read(PostgreSqlScanner words, SqlStatement statement)
+    public static SqlStatement Read(SqlWords words, SqlStatement statement)
     {
         (SqlEffects effects, bool isBlock) = (SqlEffects.None, words.Take("DO"));
         while (!words.IsAtEnd && effects.Changes.Count <= ChangesMax)
@@ -28,7 +27,7 @@ internal static partial class SqlCalls
             if (words.Take("EXECUTE"))
             {
                 statement = statement.Kind != SqlKind.Plain ? statement
-                    : new(SqlKind.Execute) { Name = SqlReader.TakeName(ref words) };
+                    : new(SqlKind.Execute) { Name = words.TakeName() };
                 continue;
             }
 
@@ -66,8 +65,8 @@ internal static partial class SqlCalls
         return effects;
     }
 
-    /// <summary>The scanner is at the opening parenthesis.</summary>
-    private static SettingChange ReadArguments(PostgreSqlScanner words)
+    /// <summary>The words begin at the opening parenthesis.</summary>
+    private static SettingChange ReadArguments(SqlWords words)
     {
         SqlOperand[] arguments = new SqlOperand[3];
         for (int index = 0; index < arguments.Length && (words.Take("(") || words.Take(",")); index++)

@@ -1,21 +1,17 @@
 using System.Text;
-using Ccr.Resources.Xa;
 
 namespace Ccr.Sidecar;
 
 /// <summary>Finds the meaning of one statement. It leaves errors of syntax to the server.</summary>
 internal static class SqlReader
 {
-    /// <summary>PostgreSQL cuts longer names short.</summary>
-    private const int NameBytes = 63;
-
     private static readonly SqlStatement Copy = new(SqlKind.Copy);
 
-    /// <param name="words">A scanner at the statement's first token.</param>
+    /// <param name="words">The statement from its first token.</param>
     /// <param name="mayHaveCalls">See <see cref="SqlCalls.MayBeIn"/>.</param>
-    public static SqlStatement Read(PostgreSqlScanner words, bool mayHaveCalls)
+    public static SqlStatement Read(SqlWords words, bool mayHaveCalls)
     {
-        PostgreSqlScanner start = words;
+        SqlWords start = words;
         if (words.TakeEnding())
         {
             return TransactionSql.ReadEnding(start);
@@ -35,14 +31,14 @@ internal static class SqlReader
             "SET" => SettingReader.ReadSet(words),
             "RESET" => SettingReader.ReadReset(words),
             "DISCARD" when words.Take("ALL") => new(SqlKind.DiscardAll, "DISCARD ALL"),
-            "SAVEPOINT" => new(SqlKind.Savepoint) { Name = LastName(words) },
-            "RELEASE" => new(SqlKind.Release) { Name = LastName(words) },
-            "ROLLBACK" when !words.Take("PREPARED") => new(SqlKind.RollbackTo) { Name = LastName(words) },
-            "PREPARE" => new(SqlKind.Prepare, TextOf(start)) { Name = TakeName(ref words) },
-            "DEALLOCATE" => new(SqlKind.Deallocate) { Name = LastName(words) },
+            "SAVEPOINT" => new(SqlKind.Savepoint) { Name = words.TakeLastName() },
+            "RELEASE" => new(SqlKind.Release) { Name = words.TakeLastName() },
+            "ROLLBACK" when !words.Take("PREPARED") => new(SqlKind.RollbackTo) { Name = words.TakeLastName() },
+            "PREPARE" => new(SqlKind.Prepare, start.Text) { Name = words.TakeName() },
+            "DEALLOCATE" => new(SqlKind.Deallocate) { Name = words.TakeLastName() },
             "DECLARE" => ReadDeclare(words),
-            "FETCH" or "MOVE" => new(SqlKind.Fetch) { Name = LastName(words) ?? "" },
-            "CLOSE" => new(SqlKind.CloseCursor) { Name = LastName(words) },
+            "FETCH" or "MOVE" => new(SqlKind.Fetch) { Name = words.TakeLastName() ?? "" },
+            "CLOSE" => new(SqlKind.CloseCursor) { Name = words.TakeLastName() },
             _ => SqlStatement.Plain,
         };
         return mayHaveCalls && statement.Kind is SqlKind.Plain or SqlKind.Copy or SqlKind.Prepare
@@ -51,56 +47,9 @@ internal static class SqlReader
                 : statement;
     }
 
-    /// <summary>Reads a name, which is in lower case unless it is quoted.</summary>
-    public static string TakeName(ref PostgreSqlScanner words)
+    private static SqlStatement ReadDeclare(SqlWords words)
     {
-        StringBuilder name = new();
-        if (words.Token is not "\"" && !words.IsAtEnd)
-        {
-            name.Append(SettingSql.Canonical(words.Token.ToString()));
-            words.Advance();
-        }
-        else
-        {
-            // The scanner reads a doubled quote as the border between two names.
-            for (bool goesOn = !words.IsAtEnd; goesOn; words.Advance())
-            {
-                ReadOnlySpan<char> text = words.Rest[1..];
-                int end = text.IndexOf('"') is >= 0 and int at ? at : text.Length;
-                goesOn = text[end..] is ['"', '"', ..];
-                name.Append(text[..(goesOn ? end + 1 : end)]);
-            }
-        }
-
-        return name.ToString(0, Math.Min(name.Length, NameBytes));
-    }
-
-    private static string TextOf(PostgreSqlScanner words)
-    {
-        ReadOnlySpan<char> text = words.Rest;
-        while (!words.IsAtEnd)
-        {
-            words.Advance();
-        }
-
-        return text[..^words.Rest.Length].ToString();
-    }
-
-    /// <summary>The name with which a statement ends. Null for ALL.</summary>
-    private static string? LastName(PostgreSqlScanner words)
-    {
-        string? name = "";
-        while (!words.IsAtEnd)
-        {
-            name = words.Take("ALL") ? null : TakeName(ref words);
-        }
-
-        return name;
-    }
-
-    private static SqlStatement ReadDeclare(PostgreSqlScanner words)
-    {
-        SqlStatement statement = new(SqlKind.Declare) { Name = TakeName(ref words) };
+        SqlStatement statement = new(SqlKind.Declare) { Name = words.TakeName() };
         for (; !words.IsAtEnd && !words.Take("FOR"); words.Advance())
         {
             if (words.Take("WITH"))
@@ -113,7 +62,7 @@ internal static class SqlReader
     }
 
     /// <summary>Such a statement only names the functions in it.</summary>
-    private static bool IsDefinition(PostgreSqlScanner words)
+    private static bool IsDefinition(SqlWords words)
     {
         if (!words.Take("CREATE"))
         {

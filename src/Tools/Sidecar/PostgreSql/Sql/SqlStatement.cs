@@ -1,5 +1,4 @@
 using System.Data;
-using Ccr.Resources.Xa;
 
 namespace Ccr.Sidecar;
 
@@ -96,7 +95,7 @@ internal sealed record SqlStatement(SqlKind Kind, string Text = "")
     {
         List<(int Start, SqlStatement Statement)> parts = [];
         (bool mayHaveCalls, int count) = (SqlCalls.MayBeIn(sql), 0);
-        PostgreSqlScanner.Any(sql, hasStandardStrings, words =>
+        SqlWords.ReadEach(sql, hasStandardStrings, words =>
         {
             SqlStatement one = SqlReader.Read(words, mayHaveCalls);
             if (one.IsPlain && parts is [.., { Statement.IsPlain: true } last])
@@ -129,7 +128,7 @@ internal sealed record SqlStatement(SqlKind Kind, string Text = "")
     public static Queue<SqlStatement>? Each(string sql, bool hasStandardStrings)
     {
         (Queue<SqlStatement> all, bool mayHaveCalls, bool matters) = ([], SqlCalls.MayBeIn(sql), false);
-        PostgreSqlScanner.Any(sql, hasStandardStrings, words =>
+        SqlWords.ReadEach(sql, hasStandardStrings, words =>
         {
             SqlStatement one = SqlReader.Read(words, mayHaveCalls);
             matters |= !one.IsPlain && one.Kind is not (>= SqlKind.Begin and <= SqlKind.Rollback);

@@ -1,19 +1,18 @@
 using System.Data;
-using Ccr.Resources.Xa;
 
 namespace Ccr.Sidecar;
 
 /// <summary>Reads the statements that begin, change and end a transaction.</summary>
 internal static class TransactionSql
 {
-    /// <summary>The scanner is after the statement's keywords.</summary>
-    public static SqlStatement ReadBegin(PostgreSqlScanner words, string tag)
+    /// <summary>The words begin after the statement's keywords.</summary>
+    public static SqlStatement ReadBegin(SqlWords words, string tag)
     {
         _ = words.Take("WORK") || words.Take("TRANSACTION");
         return ReadModes(words, new(SqlKind.Begin, tag));
     }
 
-    public static SqlStatement ReadEnding(PostgreSqlScanner words)
+    public static SqlStatement ReadEnding(SqlWords words)
     {
         SqlStatement end = words.Take("COMMIT") || words.Take("END") ? new(SqlKind.Commit, "COMMIT")
             : words.Take("ROLLBACK") || words.Take("ABORT") ? new(SqlKind.Rollback, "ROLLBACK")
@@ -24,7 +23,7 @@ internal static class TransactionSql
             : SqlStatement.Ending;
     }
 
-    public static SqlStatement ReadModes(PostgreSqlScanner words, SqlStatement statement)
+    public static SqlStatement ReadModes(SqlWords words, SqlStatement statement)
     {
         while (!words.IsAtEnd)
         {
@@ -56,7 +55,7 @@ internal static class TransactionSql
         return statement;
     }
 
-    private static IsolationLevel? ReadLevel(ref PostgreSqlScanner words) =>
+    private static IsolationLevel? ReadLevel(ref SqlWords words) =>
         words.Take("SERIALIZABLE") ? IsolationLevel.Serializable
         : words.Take("REPEATABLE") ? (words.Take("READ") ? IsolationLevel.RepeatableRead : null)
         : words.Take("READ") && (words.Take("COMMITTED") || words.Take("UNCOMMITTED")) ? IsolationLevel.ReadCommitted
