@@ -72,14 +72,16 @@ public sealed class LimitTests(Servers servers) : SidecarTest(servers)
     /// <summary>An ordinary user gets the sidecar's TLS, and not its password.</summary>
     private static async Task AssertPasswordIsCheckedAsync(SidecarProcess sidecar)
     {
-        await using NpgsqlConnection own =
-            await ProgramTransaction.OpenAsync(sidecar.PostgreSqlPort, "accounts", "teller", "Password=secret");
-        await using NpgsqlCommand encrypted = new("SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()", own);
-        Assert.Equal(true, await encrypted.ExecuteScalarAsync());
+        Assert.Equal("t", (await AskAsync("secret", exitCode: 0)).Output.Trim());
+        Assert.Contains("password authentication failed", (await AskAsync("guess", exitCode: 2)).Error);
 
-        PostgresException wrong = await Assert.ThrowsAsync<PostgresException>(
-            () => ProgramTransaction.OpenAsync(sidecar.PostgreSqlPort, "accounts", "teller", "Password=guess"));
-        Assert.Equal("28P01", wrong.SqlState);
+        PostgresException bound = await Assert.ThrowsAsync<PostgresException>(
+            () => ProgramTransaction.OpenAsync(sidecar.PostgreSqlPort, "accounts", "teller", "Password=secret"));
+        Assert.Contains("token as the user name", bound.Message, StringComparison.Ordinal);
+
+        Task<ProcessResult> AskAsync(string password, int exitCode) => new TestCommand(
+            PostgreSqlPrograms.Find("psql"), "-XAtc", "SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()",
+            $"postgresql://teller:{password}@127.0.0.1:{sidecar.PostgreSqlPort}/accounts").RunAsync(exitCode);
     }
 
     private static async Task RequireTlsAsync(PostgreSqlCluster server)

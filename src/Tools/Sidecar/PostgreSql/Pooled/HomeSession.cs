@@ -9,9 +9,10 @@ namespace Ccr.Sidecar;
 internal sealed class HomeSession(ServerAddress server, EndPoint address, Stream stream) : IAsyncDisposable
 {
     private const int Accepted = 0, SaslOffer = 10;
+    private const string WithBinding = "SCRAM-SHA-256-PLUS\0";
 
     private byte[] _cancelKey = [];
-    private bool _isChallenged;
+    private bool _isChallenged, _offersBinding;
 
     public Wire Wire { get; } = new(stream);
 
@@ -38,9 +39,9 @@ internal sealed class HomeSession(ServerAddress server, EndPoint address, Stream
             {
                 isReady = Receive(type, body, toProgram);
             }
-            else if (program.Input is [(byte)Frontend.Password, ..] && TryTake(program, out type, out body))
+            else if (program.Input is [(byte)Frontend.Password, ..] && TryTake(program, out _, out body))
             {
-                toServer.Add(type, body);
+                isReady = Answer(body, toServer, toProgram);
             }
             else if (Wire.HasEnded)
             {
@@ -100,6 +101,25 @@ internal sealed class HomeSession(ServerAddress server, EndPoint address, Stream
         }
     }
 
+    /// <summary>
+    /// Passes on the program's answer to a challenge. Npgsql claims channel binding also without TLS. A server with TLS
+    /// rejects that claim as a downgrade, and the SCRAM proof covers it, so the sidecar cannot correct it.
+    /// </summary>
+    private bool? Answer(ReadOnlySpan<byte> body, MessageBuffer toServer, MessageBuffer toProgram)
+    {
+        ReadOnlySpan<byte> mechanism = "SCRAM-SHA-256\0"u8;
+        if (_offersBinding && body.StartsWith(mechanism) && body[mechanism.Length..] is [_, _, _, _, (byte)'y', ..])
+        {
+            toProgram.AddReport("FATAL", "28000",
+                $"This driver claims SCRAM channel binding without TLS, which the server of {server.Name} rejects. "
+                + "Connect with the transaction's token as the user name. In .NET, use Ccr's own packages.");
+            return false;
+        }
+
+        toServer.Add(Frontend.Password, body);
+        return null;
+    }
+
     /// <summary>Returns whether the session is ready, once that is known. The machine sends the greeting.</summary>
     private bool? Receive(char type, ReadOnlySpan<byte> body, MessageBuffer toProgram)
     {
@@ -114,10 +134,9 @@ internal sealed class HomeSession(ServerAddress server, EndPoint address, Stream
                 return null;
             case (Backend.Authentication, SaslOffer):
                 // The program has no TLS channel that it could bind to.
-                toProgram.Add(
-                    type,
-                    Encoding.Latin1.GetString(body).Replace("SCRAM-SHA-256-PLUS\0", "", StringComparison.Ordinal));
-                _isChallenged = true;
+                string offer = Encoding.Latin1.GetString(body).Replace(WithBinding, "", StringComparison.Ordinal);
+                toProgram.Add(type, offer);
+                (_isChallenged, _offersBinding) = (true, offer.Length < body.Length);
                 return null;
             case (Backend.ParameterStatus, _):
                 _ = MessageBuffer.TryReadText(ref body, out string name)
