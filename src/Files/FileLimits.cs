@@ -1,4 +1,6 @@
+using System.Text;
 using Ccr.Protocol;
+using Ccr.Protocol.Messages;
 
 namespace Ccr.Resources.Files;
 
@@ -43,4 +45,23 @@ internal static class FileLimits
 
     /// <summary>Requests of one connection that are being served at a time.</summary>
     public const int RequestsPerConnectionMax = 1_000;
+
+    /// <summary>Octets of content that come with an operation.</summary>
+    internal static int BroughtBy(FileOperation operation) => operation switch
+    {
+        WriteFile write => write.Content.Length,
+        AppendFile append => append.Content.Length,
+        ReplaceFile replace => replace.Content.Length,
+        _ => 0,
+    };
+
+    /// <summary>The rejection of a file that is past the limit.</summary>
+    internal static Refusal FileTooLong(string path, long octets) => new(
+        RefusalCode.Limit,
+        $"'{path}' has or would have {octets} bytes; files of more than {FileOctetsMax} cannot be updated.");
+
+    /// <summary>The rejection of a path that is past the limit, or null. Clients check it before they send.</summary>
+    internal static Refusal? PathTooLong(string text) => Encoding.UTF8.GetByteCount(text) > PathOctetsMax
+        ? new(RefusalCode.Limit, $"The path is longer than {PathOctetsMax} bytes: use a shorter one.")
+        : null;
 }

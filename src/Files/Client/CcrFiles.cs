@@ -3,7 +3,6 @@ using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Files.Client;
-using Ccr.Resources.Files.Store;
 
 namespace Ccr.Resources.Files;
 
@@ -160,10 +159,10 @@ public sealed class CcrFiles : IAsyncDisposable
         AtomicAction action, string server, string path, FileOperation operation, CancellationToken cancellation)
     {
         // A Server of 0.5.0 would find this out only at the last part.
-        if (FileUpdate.BroughtBy(operation) is > FileLimits.FileOctetsMax and var octets)
+        if (FileLimits.BroughtBy(operation) is > FileLimits.FileOctetsMax and var octets)
         {
             ThrowIfUnfit(action, path);
-            throw FileCall.Failed(action, FileUpdate.TooLong(path, octets));
+            throw FileCall.Failed(action, FileLimits.FileTooLong(path, octets));
         }
 
         using FileCall call = await BeginAsync(action, server, path, cancellation).ConfigureAwait(false);
@@ -203,7 +202,7 @@ public sealed class CcrFiles : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(action);
         ArgumentNullException.ThrowIfNull(path);
-        if (FilePath.TooLong(path) is { } refusal)
+        if (FileLimits.PathTooLong(path) is { } refusal)
         {
             throw FileCall.Failed(action, refusal);
         }

@@ -1,6 +1,5 @@
 using Ccr.Client;
 using Ccr.Protocol.Messages;
-using Ccr.Resources.Files.Store;
 
 namespace Ccr.Resources.Files.Client;
 
@@ -22,7 +21,7 @@ internal sealed class FileCall(
     /// <summary>The requests of an operation, each with the octets that follow it. There is at least one.</summary>
     internal static IEnumerable<(FileOperation Part, int? Following)> PartsOf(FileOperation whole)
     {
-        int length = FileUpdate.BroughtBy(whole), done = 0;
+        int length = FileLimits.BroughtBy(whole), done = 0;
         do
         {
             int next = Math.Min(FileLimits.ContentOctetsMax, length - done);

@@ -9,8 +9,8 @@ public sealed partial class LayoutTests
     /// <summary>The folders of src. A project references only projects of earlier rows.</summary>
     private static readonly string[][] Layers =
     [
-        ["Core"], ["Common"], ["Client"], ["CcrManager"], ["LocationServer"], ["Files"], ["Databases"], ["Cluster"],
-        ["Runtime"], ["Artemis"],
+        ["Core"], ["Common"], ["Client"], ["CcrManager"], ["LocationServer"], ["Files"], ["FileServer"],
+        ["Databases"], ["Cluster"], ["Runtime"], ["Artemis"],
         ["Integrations/Analyzers", "Integrations/Http", "Integrations/EntityFrameworkCore"],
         ["Integrations/Grpc", "Integrations/Ccr", "Integrations/Etcd", "Integrations/Testing"],
         ["Integrations/Cap", "Integrations/RabbitMq", "Integrations/Wolverine"],

@@ -112,7 +112,7 @@ internal sealed partial class ModelRun(int seed, Dictionary<string, int> seen) :
         }
 
         // The Server holds the first part while it waits. The model leaves out what happens if it cannot.
-        if (_bench.Store.OctetsHeld + FileUpdate.BroughtBy(parts[0].Operation) > MemoryOctets)
+        if (_bench.Store.OctetsHeld + FileLimits.BroughtBy(parts[0].Operation) > MemoryOctets)
         {
             return;
         }

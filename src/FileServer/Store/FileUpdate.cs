@@ -51,23 +51,8 @@ internal sealed class FileUpdate
         long size = file is null ? 0 : FileStat.Of(file).Size;
         return size <= FileLimits.FileOctetsMax
             ? new FileUpdate(path, file is not null, (int)size)
-            : throw new StoreRefusedException(TooLong(path.Text, size));
+            : throw new StoreRefusedException(FileLimits.FileTooLong(path.Text, size));
     }
-
-    /// <summary>Octets of content that come with an operation.</summary>
-    internal static int BroughtBy(FileOperation operation) => operation switch
-    {
-        WriteFile write => write.Content.Length,
-        AppendFile append => append.Content.Length,
-        ReplaceFile replace => replace.Content.Length,
-        _ => 0,
-    };
-
-    /// <summary>The rejection of a file that is past the limit.</summary>
-    internal static Refusal TooLong(string path, long octets) => new(
-        RefusalCode.Limit,
-        $"'{path}' has or would have {octets} bytes; files of more than {FileLimits.FileOctetsMax} cannot be "
-        + "updated.");
 
     /// <summary>The file's length after a request and all that follow it in the same change.</summary>
     /// <exception cref="StoreRefusedException">The change is impossible.</exception>
@@ -78,7 +63,7 @@ internal sealed class FileUpdate
             NeedFile(request.Operation is WriteFile at ? at.Offset : 0);
         }
 
-        long brought = (long)BroughtBy(request.Operation) + (request.Following ?? 0);
+        long brought = (long)FileLimits.BroughtBy(request.Operation) + (request.Following ?? 0);
         long length = request.Operation switch
         {
             WriteFile write => Math.Max(_length, write.Offset + brought),
@@ -88,7 +73,7 @@ internal sealed class FileUpdate
         };
         return length <= FileLimits.FileOctetsMax
             ? length
-            : throw new StoreRefusedException(TooLong(Path.Text, length));
+            : throw new StoreRefusedException(FileLimits.FileTooLong(Path.Text, length));
     }
 
     /// <summary>Memory that it would take after a change that leads to this length.</summary>
@@ -148,7 +133,7 @@ internal sealed class FileUpdate
 
         if (offset > FileLimits.FileOctetsMax)
         {
-            throw new StoreRefusedException(TooLong(Path.Text, offset));
+            throw new StoreRefusedException(FileLimits.FileTooLong(Path.Text, offset));
         }
     }
 

@@ -36,16 +36,11 @@ internal sealed class FilePath
         }
     }
 
-    /// <summary>The rejection of a path that is past the limit, or null. Clients check it before they send.</summary>
-    internal static Refusal? TooLong(string text) => Encoding.UTF8.GetByteCount(text) > FileLimits.PathOctetsMax
-        ? new(RefusalCode.Limit, $"The path is longer than {FileLimits.PathOctetsMax} bytes: use a shorter one.")
-        : null;
-
     /// <summary>Checks a path of a request.</summary>
     /// <exception cref="StoreRefusedException">It is none; the text says what is wrong.</exception>
     internal static FilePath Parse(string text)
     {
-        if (TooLong(text) is { } refusal)
+        if (FileLimits.PathTooLong(text) is { } refusal)
         {
             throw new StoreRefusedException(refusal);
         }

@@ -51,7 +51,7 @@ internal sealed partial class FileStore
         LockMode mode = request.Operation is ReadFile { ForUpdate: false } ? LockMode.Shared : LockMode.Exclusive;
 
         // A later part of a change never waits, and its memory is taken already.
-        int brought = action.UpdateOf(path.Text) is { Exists: true } ? 0 : FileUpdate.BroughtBy(request.Operation);
+        int brought = action.UpdateOf(path.Text) is { Exists: true } ? 0 : FileLimits.BroughtBy(request.Operation);
         LockedFile file = await HoldingAsync(brought, () => _locks.AcquireAsync(action.Owner, path, mode))
             .ConfigureAwait(false);
         while (true)
