@@ -47,7 +47,8 @@ internal static class MemoryScenario
             for (int i = 0; i < Files && answer is not FilesRefused; i++)
             {
                 store.Begin(actions[i], Workbench.Branch());
-                answer = await store.ServeAsync(Workbench.Request(store, actions[i], $"f{i}", new AppendFile(default)));
+                FilesRequest first = Workbench.Request(store, actions[i], $"f{i}", new ReplaceFile(default));
+                answer = await store.ServeAsync(first with { Following = FileLimits.FileOctetsMax });
             }
 
             Console.WriteLine((answer as FilesRefused)?.Refusal.Text);
