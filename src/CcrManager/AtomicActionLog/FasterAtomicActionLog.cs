@@ -27,6 +27,7 @@ internal sealed class FasterAtomicActionLog : IAtomicActionLog
     private readonly IDisposable _lock;
     private readonly HighWaterMark _mark;
     private readonly LogTail _tail;
+    private readonly LogReserve _reserve;
     private readonly LiveRecords _live;
     private readonly StartsFile _starts;
     private readonly LogHistory _history;
@@ -34,6 +35,7 @@ internal sealed class FasterAtomicActionLog : IAtomicActionLog
     private List<LogContent> _recovered;
     private long _sequence;
     private long _forcedSequence;
+    private long _room;
     private int _firstSegment;
     private string? _failure;
     private int _inUse;
@@ -58,6 +60,7 @@ internal sealed class FasterAtomicActionLog : IAtomicActionLog
         {
             Start = new LogStart(options.DrawMark(), found.LastSequence + 1),
         };
+        _reserve = new LogReserve(files, _geometry);
         _starts = new StartsFile(files);
         _history = new LogHistory(Self, _starts);
         HighWaterSlot? last = HighWaterMark.Read(files, identity.Log);
@@ -93,6 +96,9 @@ internal sealed class FasterAtomicActionLog : IAtomicActionLog
 
     /// <summary>Octets that the log takes on the disk.</summary>
     public long UsedOctets => _tail.Address - _geometry.StartOf(_firstSegment);
+
+    /// <summary>The bytes of <see cref="LogOptions.WantedRoom"/> at the last flush. Any thread may ask.</summary>
+    public long Room => Volatile.Read(ref _room);
 
     /// <summary>The sequence number of the last record appended.</summary>
     public long LastSequence => _sequence;
@@ -166,6 +172,8 @@ internal sealed class FasterAtomicActionLog : IAtomicActionLog
             {
                 WriteHighWater(cleanStop: false);
             }
+
+            TakeRoom();
         }
         finally
         {
@@ -217,6 +225,7 @@ internal sealed class FasterAtomicActionLog : IAtomicActionLog
             log.AppendRecord(new EpochRecord(log.Self, LogIdentityFile.Format));
             log.ForceRecords();
             log.WriteHighWater(cleanStop: false);
+            log.TakeRoom();
             return log;
         }
         catch (LogFailedException)
@@ -289,6 +298,21 @@ internal sealed class FasterAtomicActionLog : IAtomicActionLog
         }
     }
 
+    private void TakeRoom()
+    {
+        try
+        {
+            if (_options.WantedRoom is { } wanted)
+            {
+                Volatile.Write(ref _room, _reserve.Take(_tail.Address, wanted(_live.Octets)));
+            }
+        }
+        catch (IOException failure)
+        {
+            Fail(failure.Message);
+        }
+    }
+
     private void WriteHighWater(bool cleanStop)
     {
         try
@@ -305,8 +329,8 @@ internal sealed class FasterAtomicActionLog : IAtomicActionLog
     private void Fail(string reason)
     {
         _failure ??= $"The transaction log of {_options.Node} in '{_files.Root}' has failed: {reason} It is unknown "
-            + "what is durable, so nothing more is written. Check the disk, then restart the manager: it recovers from "
-            + "the records on disk.";
+            + $"what is durable, so nothing more is written. Check the disk, then restart the {_options.Program}: it "
+            + "recovers from the records on disk.";
         throw new LogFailedException(_failure);
     }
 

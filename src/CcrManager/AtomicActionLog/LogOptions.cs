@@ -33,6 +33,15 @@ internal sealed class LogOptions
     /// <summary>The clock, for the times in the log's high-water mark.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
+    /// <summary>What an operator restarts after a failure of the log.</summary>
+    internal string Program { get; init; } = "manager";
+
+    /// <summary>
+    /// How many bytes the log takes on the disk ahead of its end, for so many live bytes. Null: it takes none, and
+    /// fails when the disk is full.
+    /// </summary>
+    internal Func<long, long>? WantedRoom { get; init; }
+
     /// <summary>The disk; another one in tests.</summary>
     internal IDisk Disk { get; init; } = SystemDisk.Instance;
 

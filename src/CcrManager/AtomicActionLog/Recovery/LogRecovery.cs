@@ -178,11 +178,11 @@ internal sealed class LogRecovery
         }
 
         int missing = segments[runStart] - 1;
-        throw new LogFailedException(
+        throw Lost(
             $"The log in '{_files.Root}' is not complete: "
             + (_firstSequence > 1 ? $"records before {_firstSequence} are missing" : "whole files are missing")
             + (missing >= 0 ? $" (the file '{Path.GetFileName(_files.Segment(missing))}')" : "")
-            + $", and no checkpoint replaces them. {LostRecordsAdvice}");
+            + ", and no checkpoint replaces them.");
     }
 
     private void CheckHighWater(HighWaterSlot? mark, bool junkBehind)
@@ -200,10 +200,9 @@ internal sealed class LogRecovery
 
         if (_lastSequence < slot.Sequence)
         {
-            throw new LogFailedException(
+            throw Lost(
                 $"The end of the log in '{_files.Root}' is missing: records {_lastSequence + 1} to {slot.Sequence} "
-                + $"were durable on {slot.When}, and the log ends with record {_lastSequence} ({Place(_end)}). "
-                + LostRecordsAdvice);
+                + $"were durable on {slot.When}, and the log ends with record {_lastSequence} ({Place(_end)}).");
         }
 
         if (!slot.CleanStop)
@@ -218,10 +217,9 @@ internal sealed class LogRecovery
     {
         if (_lastSequence == 0 && junkBehind)
         {
-            throw new LogFailedException(
+            throw Lost(
                 $"The log in '{_files.Root}' has no high-water mark (the file 'witness') and no complete record, but "
-                + "it is not empty. "
-                + LostRecordsAdvice);
+                + "it is not empty.");
         }
 
         _notices.Add(
@@ -229,13 +227,15 @@ internal sealed class LogRecovery
             + $"{_lastSequence}.");
     }
 
-    private LogFailedException DamagedInTheMiddle(in FoundRecord record, long expected) => new(
+    private static LogFailedException Lost(string damage) => LogFailedException.Damaged(damage, LostRecordsAdvice);
+
+    private LogFailedException DamagedInTheMiddle(in FoundRecord record, long expected) => Lost(
         $"The log in '{_files.Root}' is damaged in the middle: "
         + (record.Sequence - 1 == expected
             ? $"record {expected} is"
             : $"records {expected} to {record.Sequence - 1} are")
         + $" missing or damaged ({Place(_end)}), but the later record {record.Sequence} ({Place(record.Address)}) is "
-        + $"intact. {LostRecordsAdvice}");
+        + "intact.");
 
     private LogFailedException FromTheFuture(in FoundRecord record) => new(
         $"The log in '{_files.Root}' was written by a newer version: this program does not know the record at "

@@ -64,10 +64,11 @@ internal sealed class HighWaterMark : IDisposable
 
         HighWaterSlot? first = ReadSlot(octets, 0, log);
         HighWaterSlot? second = ReadSlot(octets, SlotStride, log);
-        return Newer(first, second) ?? throw new LogFailedException(
+        return Newer(first, second) ?? throw LogFailedException.Damaged(
             $"The log's high-water mark '{files.HighWaterMark}' is missing or damaged, so a truncated log could not be "
-            + "detected. Restore it from a copy of this log's directory. If you accept that risk, make it an empty "
-            + "file instead, and start again. Nothing was changed.");
+            + "detected.",
+            "Restore it from a copy of this log's directory. If you accept that risk, make it an empty file instead, "
+            + "and start again. Nothing was changed.");
     }
 
     /// <summary>True when a whole slot, of whichever log, tells of records.</summary>

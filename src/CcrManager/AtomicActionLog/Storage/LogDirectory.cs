@@ -60,18 +60,18 @@ internal static class LogDirectory
     {
         if (files.Segments().Count > 0)
         {
-            throw new LogFailedException(
-                $"'{files.Root}' holds records of a log, but '{files.Identity}' is missing: restore that file from a "
-                + "copy of this log's directory. Nothing was changed.");
+            throw LogFailedException.Damaged(
+                $"'{files.Root}' holds records of a log, but '{files.Identity}' is missing.",
+                "Restore that file from a copy of this log's directory. Nothing was changed.");
         }
 
         string? teller = HighWaterMark.TellsOfRecords(files) ? files.HighWaterMark
             : files.Disk.Exists(files.Starts) ? files.Starts : null;
         if (teller is not null)
         {
-            throw new LogFailedException(
-                $"'{teller}' shows that a log had records here, but '{files.Identity}' and the records are missing. "
-                + Recovery.LogRecovery.LostRecordsAdvice);
+            throw LogFailedException.Damaged(
+                $"'{teller}' shows that a log had records here, but '{files.Identity}' and the records are missing.",
+                Recovery.LogRecovery.LostRecordsAdvice);
         }
 
         LogIdentity log = options.NewIdentity ?? new(System.Buffers.Binary.BinaryPrimitives.ReadUInt128BigEndian(

@@ -52,9 +52,9 @@ internal sealed record LogIdentityFile(LogIdentity Log, NodeName Node, LogGeomet
 
         string[] lines = Encoding.Latin1.GetString(files.Disk.ReadAll(files.Identity)).Split('\n');
         RefuseFuture(files, lines);
-        return Parse(lines) ?? throw new LogFailedException(
-            $"'{files.Identity}' is damaged, so the log's node is unknown: restore that file from a copy of this log's "
-            + "directory. Nothing was changed.");
+        return Parse(lines) ?? throw LogFailedException.Damaged(
+            $"'{files.Identity}' is damaged, so the log's node is unknown.",
+            "Restore that file from a copy of this log's directory. Nothing was changed.");
     }
 
     private static void RefuseFuture(LogFiles files, string[] lines)

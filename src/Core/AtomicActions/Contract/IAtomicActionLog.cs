@@ -62,4 +62,11 @@ internal sealed class LogFailedException : Exception
         : base(message, innerException)
     {
     }
+
+    /// <summary>What is damaged or missing in the log's files. Null for every other failure.</summary>
+    public string? Damage { get; private init; }
+
+    /// <summary>The failure of a log whose files could be read, and lack something.</summary>
+    public static LogFailedException Damaged(string damage, string advice) =>
+        new($"{damage} {advice}") { Damage = damage };
 }

@@ -16,6 +16,7 @@ internal sealed class LiveRecords
     private readonly Dictionary<Key, Entry> _entries = [];
     private readonly Dictionary<string, Held> _onePhaseServers = new(StringComparer.Ordinal);
     private readonly Dictionary<Key, Held> _forgotten = [];
+    private readonly Dictionary<string, Held> _journal = new(StringComparer.Ordinal);
     private readonly List<LogContent> _parts = [];
     private Held? _horizon;
     private int _partsSeen;
@@ -68,6 +69,7 @@ internal sealed class LiveRecords
         List<Held> held = new(Count);
         held.AddRange(_onePhaseServers.Values);
         held.AddRange(_forgotten.Values);
+        held.AddRange(_journal.Values);
         AddTo(held, _horizon);
         foreach (Entry entry in _entries.Values)
         {
@@ -115,6 +117,9 @@ internal sealed class LiveRecords
                 Key key = new(commit.Action, commit.Branch);
                 _forgotten[key] = Counted(content, octets, _forgotten.GetValueOrDefault(key));
                 break;
+            case JournalEntry entry:
+                HoldJournalEntry(entry, octets);
+                break;
             default:
                 break; // another note of an operator, or a record of a later version: nothing to be live
         }
@@ -138,6 +143,16 @@ internal sealed class LiveRecords
         if (entry.Main?.Content is not LogDamage)
         {
             entry.Heuristic = Counted(content, octets, entry.Heuristic);
+        }
+    }
+
+    private void HoldJournalEntry(JournalEntry entry, int octets)
+    {
+        _journal.Remove(entry.Key, out Held? before);
+        Uncount(before);
+        if (!entry.Value.IsEmpty)
+        {
+            _journal.Add(entry.Key, Counted(entry, octets, before: null));
         }
     }
 
@@ -205,6 +220,7 @@ internal sealed class LiveRecords
         _entries.Clear();
         _onePhaseServers.Clear();
         _forgotten.Clear();
+        _journal.Clear();
         _horizon = null;
         Count = 0;
         Octets = 0;

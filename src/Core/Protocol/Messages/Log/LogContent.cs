@@ -45,6 +45,7 @@ internal abstract record LogContent : IBerMessage, IBerValue
         7 => OnePhaseServer.Read(ref inner),
         8 => OperatorNote.Read(ref inner),
         9 => OutcomeHorizon.Read(ref inner),
+        10 => JournalEntry.Read(ref inner),
         _ => ChoiceDecoder.Unknown<LogContent>(ref inner),
     };
 }
