@@ -1,6 +1,6 @@
 using Microsoft.Win32.SafeHandles;
 
-namespace Ccr.Resources.Files.Redo;
+namespace Ccr.Resources.Files.Records;
 
 /// <summary>
 /// Forces one folder for many: whoever asks while a force is under way waits for the next one, which serves all who

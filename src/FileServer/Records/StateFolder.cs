@@ -1,12 +1,13 @@
 using System.Security.Cryptography;
 using System.Text;
+using Ccr.Resources.Files.Redo;
 using Ccr.Resources.Files.Store;
 using Microsoft.Win32.SafeHandles;
 
-namespace Ccr.Resources.Files.Redo;
+namespace Ccr.Resources.Files.Records;
 
 /// <summary>
-/// The Server's own folder: one file for each prepared branch, one for each kept outcome, the incarnation, and the
+/// The Server's own folder: the images and outcomes that are not in the journal, the incarnation, and the
 /// lock that keeps a second Server out.
 /// </summary>
 internal sealed class StateFolder : IDisposable
@@ -15,6 +16,8 @@ internal sealed class StateFolder : IDisposable
     private const string OutcomePrefix = "outcome-";
     private const string DamagedPrefix = "damaged-";
     private const string KeptPrefix = "kept-";
+    private const string JournalName = "journal";
+    private const string DamagedJournalPrefix = "journal-damaged-";
 
     private readonly string _path;
     private readonly SafeFileHandle _folder;
@@ -58,8 +61,11 @@ internal sealed class StateFolder : IDisposable
     /// <summary>Forces of single files so far, for tests and figures.</summary>
     internal long FileForces => Interlocked.Read(ref _fileForces);
 
-    /// <summary>The name of a branch's image, for messages to operators.</summary>
-    internal static string ImageName(BranchKey key) => ImagePrefix + Digest(key);
+    internal string JournalPath => Path.Combine(_path, JournalName);
+
+    /// <summary>What stands for a branch in the names of files, and in the journal.</summary>
+    internal static string Digest(BranchKey key) => Convert.ToHexStringLower(
+        SHA256.HashData(Encoding.UTF8.GetBytes($"{key.Action}|{key.Branch}")).AsSpan(0, 16));
 
     /// <inheritdoc/>
     public void Dispose()
@@ -70,18 +76,16 @@ internal sealed class StateFolder : IDisposable
     }
 
     /// <summary>Writes and forces an image; <paramref name="reserve"/> is called before the force.</summary>
-    internal void WriteImage(RedoImage image, Action reserve)
+    internal void WriteImage(BranchKey key, List<ReadOnlyMemory<byte>> parts, Action reserve)
     {
-        string name = ImageName(image.Key);
+        string name = ImageName(key);
         using SafeFileHandle file = Folder.Create(_folder, name);
         _fault(FaultPoint.ImageCreated);
-        byte[] head = RedoCodec.WriteHead(image);
-        Disk.WriteAt(file, 0, head, Path.Combine(_path, name));
-        long offset = head.Length;
-        foreach (RedoEntry entry in image.Entries)
+        long offset = 0;
+        foreach (ReadOnlyMemory<byte> part in parts)
         {
-            Disk.WriteAt(file, offset, entry.Content.Span, Path.Combine(_path, name));
-            offset += entry.Length;
+            Disk.WriteAt(file, offset, part.Span, Path.Combine(_path, name));
+            offset += part.Length;
         }
 
         _fault(FaultPoint.ImageWritten);
@@ -93,40 +97,35 @@ internal sealed class StateFolder : IDisposable
         _fault(FaultPoint.ImageListed);
     }
 
-    /// <summary>The image with its contents, read from the disk; null when it is damaged.</summary>
-    internal RedoImage? LoadImage(BranchKey key)
+    /// <summary>Writes and forces an image from a damaged journal; the caller forces the names.</summary>
+    internal void SaveImage(BranchKey key, ReadOnlyMemory<byte> octets) => WriteFile(ImageName(key), octets.Span);
+
+    internal byte[] ReadImage(BranchKey key)
     {
         using SafeFileHandle file = Folder.OpenToRead(_folder, ImageName(key));
-        byte[] octets = Disk.ReadAll(file);
-        if (RedoCodec.ReadHead(octets) is not { } image)
-        {
-            return null;
-        }
-
-        long offset = RedoCodec.PreludeOctets + RedoCodec.HeadLength(octets);
-        List<RedoEntry> entries = [];
-        foreach (RedoEntry entry in image.Entries)
-        {
-            if (entry.Length < 0 || offset + entry.Length > octets.Length)
-            {
-                return null;
-            }
-
-            ReadOnlyMemory<byte> content = octets.AsMemory((int)offset, entry.Length);
-            if (entry.Kind != RedoKind.Delete && !ContentHash.Of(content.Span).AsSpan().SequenceEqual(entry.Hash))
-            {
-                return null;
-            }
-
-            entries.Add(entry with { Content = content });
-            offset += entry.Length;
-        }
-
-        return image with { Entries = entries };
+        return Disk.ReadAll(file);
     }
 
-    /// <summary>Removes an image; the caller forces the names.</summary>
-    internal void RemoveImage(BranchKey key) => Folder.Remove(_folder, ImageName(key));
+    internal bool HasImages() => NamesWith(ImagePrefix).Any();
+
+    /// <summary>Removes an image, and returns whether there was one; the caller forces the names.</summary>
+    internal bool RemoveImage(BranchKey key) => Folder.Remove(_folder, ImageName(key));
+
+    /// <summary>Writes and forces an image of the journal for the operator, and returns its path.</summary>
+    internal string KeepImage(BranchKey key, ReadOnlyMemory<byte> octets)
+    {
+        WriteFile(KeptPrefix + Digest(key), octets.Span);
+        return Path.Combine(_path, KeptPrefix + Digest(key));
+    }
+
+    /// <summary>Keeps a damaged journal for the operator, under a name that says that records are lost.</summary>
+    internal void SetJournalAside()
+    {
+        Directory.Move(JournalPath, Path.Combine(_path, DamagedJournalPrefix + Guid.NewGuid().ToString("N")[..8]));
+        Names.Force();
+    }
+
+    internal string[] DamagedJournals() => Directory.GetDirectories(_path, DamagedJournalPrefix + "*");
 
     /// <summary>Keeps the image of a damaged branch for the operator, under a name that recovery passes by.</summary>
     internal string SetImageAside(BranchKey key)
@@ -218,15 +217,19 @@ internal sealed class StateFolder : IDisposable
     internal void WriteSmall(string name, ReadOnlySpan<byte> content)
     {
         string fresh = name + ".new";
-        Folder.Remove(_folder, fresh);
-        using (SafeFileHandle file = Folder.Create(_folder, fresh))
-        {
-            Disk.WriteAt(file, 0, content, Path.Combine(_path, name));
-            Force(file, fresh);
-        }
-
+        WriteFile(fresh, content);
         Rename(fresh, name);
         Names.Force();
+    }
+
+    private static string ImageName(BranchKey key) => ImagePrefix + Digest(key);
+
+    private void WriteFile(string name, ReadOnlySpan<byte> content)
+    {
+        Folder.Remove(_folder, name);
+        using SafeFileHandle file = Folder.Create(_folder, name);
+        Disk.WriteAt(file, 0, content, Path.Combine(_path, name));
+        Force(file, name);
     }
 
     private byte[] ReadHead(string name)
@@ -256,7 +259,4 @@ internal sealed class StateFolder : IDisposable
         Disk.Force(file, name);
         Interlocked.Increment(ref _fileForces);
     }
-
-    private static string Digest(BranchKey key) => Convert.ToHexStringLower(
-        SHA256.HashData(Encoding.UTF8.GetBytes($"{key.Action}|{key.Branch}")).AsSpan(0, 16));
 }

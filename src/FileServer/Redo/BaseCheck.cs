@@ -66,7 +66,7 @@ internal sealed class BaseCheck(RootFolder root, RedoEntry entry, LockedFile fil
             return (BaseState.Applied, null);
         }
 
-        return entry.Base.IsContentOf(file.File) ? (BaseState.Unapplied, null) : Changed();
+        return IsBase(file.File) ? (BaseState.Unapplied, null) : Changed();
     }
 
     private (BaseState State, string? Damage) Write()
@@ -83,28 +83,24 @@ internal sealed class BaseCheck(RootFolder root, RedoEntry entry, LockedFile fil
             return (BaseState.Applied, null);
         }
 
-        bool isBase = entry.Base.IsContentOf(file.File)
-            || (recovered && entry.Sectors.Explain(file.File, entry.Base.Size, entry.Content.Span));
-        return isBase ? (BaseState.Unapplied, null) : Changed();
+        return IsBase(file.File) || (recovered && IsHalfWritten(file.File)) ? (BaseState.Unapplied, null) : Changed();
     }
 
-    private bool HasFresh(SafeFileHandle there)
+    private bool HasFresh(SafeFileHandle there) => FileStat.Of(there).Size == entry.Length
+        && entry.Ranges.All(range => FilePieces.AreIn(there, range.Offset, range.Content.Span));
+
+    private bool IsBase(SafeFileHandle there) => FileStat.Of(there).Size == entry.BaseSize && (entry.BaseHash is []
+        ? entry.Ranges.All(range => range.Sectors.Sums.AsSpan().SequenceEqual(
+            BaseSectors.Of(there, range.Offset, range.BaseLength, range.Length).Sums))
+        : ContentHash.Of(there).AsSpan().SequenceEqual(entry.BaseHash));
+
+    private bool IsHalfWritten(SafeFileHandle there)
     {
-        using FilePieces pieces = new(there);
-        if (pieces.Size != entry.Length)
-        {
-            return false;
-        }
-
-        ReadOnlySpan<byte> fresh = entry.Content.Span;
-        ReadOnlySpan<byte> piece = pieces.Next();
-        while (!piece.IsEmpty && piece.SequenceEqual(fresh[..piece.Length]))
-        {
-            fresh = fresh[piece.Length..];
-            piece = pieces.Next();
-        }
-
-        return fresh.IsEmpty;
+        long size = FileStat.Of(there).Size;
+        return BaseSectors.ExplainsSize(size, entry.BaseSize, entry.Length) && entry.Ranges.All(
+            range => range.Sectors.Explain(
+                there, range.Offset, Math.Clamp(size - range.Offset, 0, Math.Max(range.BaseLength, range.Length)),
+                range.BaseLength, range.Content.Span));
     }
 
     private (BaseState State, string? Damage) Changed() => (

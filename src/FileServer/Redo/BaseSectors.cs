@@ -5,7 +5,7 @@ using Microsoft.Win32.SafeHandles;
 namespace Ccr.Resources.Files.Redo;
 
 /// <summary>
-/// What recovery needs of a base besides its hash. A crash while a file is written in place leaves a mixture of old
+/// What a range of a file was before its update, the base. A crash while a file is written in place leaves a mixture of old
 /// and new sectors; a checksum of each sector of the base tells that mixture from what another program wrote. The
 /// sector in which the shorter of base and new content ends may be mixed within, so that its octets are kept.
 /// </summary>
@@ -13,10 +13,7 @@ namespace Ccr.Resources.Files.Redo;
 /// <param name="Edge">The base's octets in the sector where the shorter content ends.</param>
 internal sealed record BaseSectors(byte[] Sums, byte[] Edge)
 {
-    private const int SectorOctets = 512;
-
-    /// <summary>For a file that is created or removed: it is never written in place.</summary>
-    internal static readonly BaseSectors None = new([], []);
+    internal const int SectorOctets = 512;
 
     internal static BaseSectors Of(ReadOnlySpan<byte> content, int freshLength)
     {
@@ -25,25 +22,28 @@ internal sealed record BaseSectors(byte[] Sums, byte[] Edge)
         return sectors;
     }
 
-    /// <summary>Of a file, read once for its hash, too.</summary>
-    internal static (BaseSectors Sectors, byte[] Hash) Of(SafeFileHandle file, int freshLength)
+    /// <summary>Of a range of a file.</summary>
+    internal static BaseSectors Of(SafeFileHandle file, int offset, int baseSize, int freshLength)
     {
-        using FilePieces pieces = new(file);
-        BaseSectors sectors = For(pieces.Size, freshLength);
-        int edge = EdgeOf(pieces.Size, freshLength);
-        byte[] hash = ContentHash.Of(pieces, piece => sectors.Take(pieces.Read - piece.Length, piece, edge));
-        return (sectors, hash);
+        using FilePieces pieces = new(file, offset, baseSize);
+        BaseSectors sectors = For(baseSize, freshLength);
+        for (ReadOnlySpan<byte> piece = pieces.Next(); !piece.IsEmpty; piece = pieces.Next())
+        {
+            sectors.Take(pieces.Read - piece.Length, piece, EdgeOf(baseSize, freshLength));
+        }
+
+        return sectors;
     }
 
     /// <summary>True when the content can be what a crash left of writing the new content over the base.</summary>
     internal bool Explain(ReadOnlySpan<byte> current, long baseSize, ReadOnlySpan<byte> fresh) =>
         ExplainsSize(current.Length, baseSize, fresh.Length) && ExplainsPart(0, current, baseSize, fresh);
 
-    /// <summary>The same of a file.</summary>
-    internal bool Explain(SafeFileHandle current, long baseSize, ReadOnlySpan<byte> fresh)
+    /// <summary>The same of a range of a file, of which there are so many bytes now.</summary>
+    internal bool Explain(SafeFileHandle current, int offset, long now, long baseSize, ReadOnlySpan<byte> fresh)
     {
-        using FilePieces pieces = new(current);
-        if (!ExplainsSize(pieces.Size, baseSize, fresh.Length))
+        using FilePieces pieces = new(current, offset, now);
+        if (!ExplainsSize(now, baseSize, fresh.Length))
         {
             return false;
         }
@@ -81,7 +81,7 @@ internal sealed record BaseSectors(byte[] Sums, byte[] Edge)
         }
     }
 
-    private static bool ExplainsSize(long now, long baseSize, int freshLength) =>
+    internal static bool ExplainsSize(long now, long baseSize, int freshLength) =>
         now <= Math.Max(baseSize, freshLength) && now >= Math.Min(baseSize, freshLength);
 
     private bool ExplainsPart(long offset, ReadOnlySpan<byte> part, long baseSize, ReadOnlySpan<byte> fresh)

@@ -3,31 +3,34 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Ccr.Resources.Files.Redo;
 
-/// <summary>Reads a file piece by piece: how much memory that takes does not depend on the file's size.</summary>
-internal sealed class FilePieces : IDisposable
+/// <summary>Reads a range of a file piece by piece: how much memory that takes does not depend on its size.</summary>
+internal sealed class FilePieces(SafeFileHandle file, long offset, long length) : IDisposable
 {
     private const int PieceOctets = 64 << 10; // whole sectors, and small enough for the pool
-    private readonly SafeFileHandle _file;
-    private readonly byte[] _buffer;
-
-    internal FilePieces(SafeFileHandle file)
-    {
-        _file = file;
-        Size = FileStat.Of(file).Size;
-        _buffer = ArrayPool<byte>.Shared.Rent((int)Math.Min(PieceOctets, Size));
-    }
-
-    /// <summary>Octets of the file when the reading began; no more are read.</summary>
-    internal long Size { get; }
+    private readonly byte[] _buffer = ArrayPool<byte>.Shared.Rent((int)Math.Min(PieceOctets, length));
 
     /// <summary>Octets read so far.</summary>
     internal long Read { get; private set; }
 
-    /// <summary>The next piece; empty at the end.</summary>
+    /// <summary>True if the file has these bytes at the offset.</summary>
+    internal static bool AreIn(SafeFileHandle file, long offset, ReadOnlySpan<byte> content)
+    {
+        using FilePieces pieces = new(file, offset, content.Length);
+        ReadOnlySpan<byte> piece = pieces.Next();
+        while (!piece.IsEmpty && content.StartsWith(piece))
+        {
+            content = content[piece.Length..];
+            piece = pieces.Next();
+        }
+
+        return content.IsEmpty;
+    }
+
+    /// <summary>The next piece; empty at the end of the range or of the file.</summary>
     internal ReadOnlySpan<byte> Next()
     {
-        int wanted = (int)Math.Min(PieceOctets, Size - Read);
-        int read = wanted == 0 ? 0 : Disk.ReadAt(_file, Read, _buffer.AsSpan(0, wanted));
+        int wanted = (int)Math.Min(PieceOctets, length - Read);
+        int read = wanted == 0 ? 0 : Disk.ReadAt(file, offset + Read, _buffer.AsSpan(0, wanted));
         Read += read;
         return _buffer.AsSpan(0, read);
     }

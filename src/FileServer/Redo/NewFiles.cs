@@ -85,6 +85,28 @@ internal sealed class NewFiles(RootFolder root, NewName names)
         }
     }
 
+    /// <summary>Flushes the removals of a rollback. Nobody would repeat them once its image is gone.</summary>
+    internal void ForceRemovals(RedoImage image)
+    {
+        IEnumerable<FilePath> removed = image.Entries.Where(entry => entry.Kind == RedoKind.Create)
+            .Select(entry => entry.Path).Concat(image.Folders.Select(FilePath.Parse));
+        foreach (FilePath path in removed.DistinctBy(path => path.Text[..^path.Name.Length]))
+        {
+            try
+            {
+                using SafeFileHandle? folder = root.OpenParent(path);
+                if (folder is not null)
+                {
+                    Folder.ForceIfKnown(folder, $"of '{path}'");
+                }
+            }
+            catch (StoreRefusedException)
+            {
+                // Something else stands in its place.
+            }
+        }
+    }
+
     private static string NameOf(BranchKey key, FilePath path) => FilePath.OwnPrefix + Convert.ToHexStringLower(
         SHA256.HashData(Encoding.UTF8.GetBytes($"{key.Action}|{key.Branch}|{path}")).AsSpan(0, 16));
 }

@@ -14,7 +14,7 @@ internal sealed record ApplyResult(int Applied, IReadOnlyList<string> Damages);
 /// done again. A file whose base is another is never overwritten: that is heuristic damage.
 /// </summary>
 internal sealed class RedoApplier(
-    RootFolder root, FileLockTable locks, NewName names, Action<FaultPoint> fault)
+    RootFolder root, FileLockTable locks, NewName names, DiskThreads disk, Action<FaultPoint> fault)
 {
     private const int PageOctets = 4_096;
 
@@ -56,9 +56,9 @@ internal sealed class RedoApplier(
     {
         foreach (RedoEntry entry in image.Entries)
         {
-            if (entry.Kind == RedoKind.Write && entry.Length > entry.Base.Size
+            if (entry.Kind == RedoKind.Write && entry.Length > entry.BaseSize
                 && owner.Held.GetValueOrDefault(entry.Path.Text)?.File is { } file
-                && FileStat.Of(file) is var stat && stat.Size == entry.Base.Size
+                && FileStat.Of(file) is var stat && stat.Size == entry.BaseSize
                 && stat.Reserved >= stat.Size + PageOctets)
             {
                 Disk.SetLength(file, stat.Size, WholePath(entry));
@@ -70,13 +70,14 @@ internal sealed class RedoApplier(
         }
 
         _newFiles.RemoveFolders(image);
+        _newFiles.ForceRemovals(image);
     }
 
     /// <summary>Applies all files of an image that can be applied, and forces them.</summary>
     /// <param name="image">The image, with its contents.</param>
     /// <param name="owner">The action, which holds all the files exclusively.</param>
     /// <param name="recovered">True after a restart: an earlier try may have been cut short.</param>
-    internal ApplyResult Apply(RedoImage image, LockOwner owner, bool recovered)
+    internal async Task<ApplyResult> ApplyAsync(RedoImage image, LockOwner owner, bool recovered)
     {
         List<string> damages = [];
         List<(RedoEntry Entry, bool Write)> sound = [];
@@ -100,8 +101,8 @@ internal sealed class RedoApplier(
 
         fault(FaultPoint.BeforeApply);
         WriteInPlace(sound, owner);
-        ForceInPlace(sound, owner);
-        ChangeNames(image.Key, sound, owner, damages);
+        await ForceInPlaceAsync(sound, owner).ConfigureAwait(true);
+        await ChangeNamesAsync(image.Key, sound, owner, damages).ConfigureAwait(true);
         return new ApplyResult(image.Entries.Count - damages.Count, damages);
     }
 
@@ -133,11 +134,15 @@ internal sealed class RedoApplier(
             if (entry.Kind == RedoKind.Write && write)
             {
                 SafeFileHandle file = owner.Held[entry.Path.Text].File!;
-                int half = entry.Length / 2 / PageOctets * PageOctets;
-                Disk.WriteAt(file, 0, entry.Content.Span[..half], WholePath(entry));
-                fault(FaultPoint.HalfApplied);
-                Disk.WriteAt(file, half, entry.Content.Span[half..], WholePath(entry));
-                if (entry.Length < entry.Base.Size)
+                foreach (RedoRange range in entry.Ranges)
+                {
+                    int half = range.Length / 2 / PageOctets * PageOctets;
+                    Disk.WriteAt(file, range.Offset, range.Content.Span[..half], WholePath(entry));
+                    fault(FaultPoint.HalfApplied);
+                    Disk.WriteAt(file, range.Offset + half, range.Content.Span[half..], WholePath(entry));
+                }
+
+                if (entry.Length < entry.BaseSize)
                 {
                     Disk.SetLength(file, entry.Length, WholePath(entry));
                 }
@@ -150,68 +155,73 @@ internal sealed class RedoApplier(
     }
 
     /// <summary>All are written before the first is forced, so that the file system can force them together.</summary>
-    private void ForceInPlace(List<(RedoEntry Entry, bool Write)> sound, LockOwner owner)
+    private async Task ForceInPlaceAsync(List<(RedoEntry Entry, bool Write)> sound, LockOwner owner)
     {
-        foreach ((RedoEntry entry, _) in sound)
-        {
-            if (entry.Kind != RedoKind.Delete && owner.Held[entry.Path.Text].File is { } file)
-            {
-                Force(file, entry.Path.Text);
-            }
-        }
-
+        await ForceAsync([.. from one in sound
+                             let file = owner.Held[one.Entry.Path.Text].File
+                             where one.Entry.Kind != RedoKind.Delete && file is not null
+                             select (file, one.Entry.Path.Text)]).ConfigureAwait(true);
         fault(FaultPoint.FilesForced);
     }
 
-    private void ChangeNames(
+    /// <summary>A new file is whole, flushed and locked before it has its name, so a reader finds all of it.</summary>
+    private async Task ChangeNamesAsync(
         BranchKey key, List<(RedoEntry Entry, bool Write)> sound, LockOwner owner, List<string> damages)
     {
-        HashSet<string> forced = new(StringComparer.Ordinal);
-        List<(SafeFileHandle Folder, string Name)> folders = [];
+        Dictionary<string, SafeFileHandle> folders = new(StringComparer.Ordinal);
+        Dictionary<string, SafeFileHandle> created = new(StringComparer.Ordinal);
+        List<(RedoEntry Entry, SafeFileHandle Folder)> changes = [];
         try
         {
-            foreach ((RedoEntry entry, bool write) in sound)
+            foreach ((RedoEntry entry, bool write) in sound.Where(one => one.Entry.Kind != RedoKind.Write))
             {
-                if (entry.Kind == RedoKind.Write)
+                if (FolderOf(entry, folders, damages) is { } folder && write)
                 {
-                    continue;
+                    changes.Add((entry, folder));
+                    if (entry.Kind == RedoKind.Create)
+                    {
+                        Fill(entry, created[entry.Path.Text] = NewFiles.Open(key, entry.Path, folder));
+                    }
                 }
+            }
 
-                if (FolderOf(entry, damages) is not { } folder)
+            await ForceAsync([.. created.Select(one => (one.Value, one.Key))]).ConfigureAwait(true);
+            foreach ((RedoEntry entry, SafeFileHandle folder) in changes)
+            {
+                if (entry.Kind == RedoKind.Delete)
                 {
-                    continue;
+                    Folder.Remove(folder, entry.Path.Name);
                 }
-
-                folders.Add((folder, entry.Path.Text[..^entry.Path.Name.Length]));
-                if (write && ChangeName(key, entry, folder, owner) is { } damage)
+                else if (GiveName(key, entry, folder, created[entry.Path.Text], owner))
                 {
-                    damages.Add(damage);
+                    created.Remove(entry.Path.Text);
+                }
+                else
+                {
+                    damages.Add(BaseCheck.Appeared(entry));
                 }
 
                 fault(FaultPoint.FileNamed);
             }
 
-            foreach ((SafeFileHandle folder, string name) in folders)
-            {
-                if (forced.Add(name))
-                {
-                    Folder.ForceIfKnown(folder, name);
-                }
-            }
-
+            await disk.ForEachAsync(folders.ToList(), one => Folder.ForceIfKnown(one.Value, one.Key))
+                .ConfigureAwait(true);
             fault(FaultPoint.FoldersForced);
         }
         finally
         {
-            folders.ForEach(folder => folder.Folder.Dispose());
+            folders.Values.Concat(created.Values).ToList().ForEach(handle => handle.Dispose());
         }
     }
 
-    private SafeFileHandle? FolderOf(RedoEntry entry, List<string> damages)
+    private SafeFileHandle? FolderOf(RedoEntry entry, Dictionary<string, SafeFileHandle> open, List<string> damages)
     {
+        string name = entry.Path.Text[..^entry.Path.Name.Length];
         try
         {
-            return entry.Kind == RedoKind.Create ? root.MakeParent(entry.Path) : root.OpenParent(entry.Path);
+            SafeFileHandle? folder = open.GetValueOrDefault(name)
+                ?? (entry.Kind == RedoKind.Create ? root.MakeParent(entry.Path) : root.OpenParent(entry.Path));
+            return folder is null ? null : open[name] = folder;
         }
         catch (StoreRefusedException noFolder)
         {
@@ -220,47 +230,34 @@ internal sealed class RedoApplier(
         }
     }
 
-    private string? ChangeName(BranchKey key, RedoEntry entry, SafeFileHandle folder, LockOwner owner)
+    /// <summary>The file is not emptied first, because that would give back the space that was set aside.</summary>
+    private void Fill(RedoEntry entry, SafeFileHandle file)
     {
-        if (entry.Kind == RedoKind.Delete)
+        Disk.WriteAt(file, 0, entry.Ranges[0].Content.Span, WholePath(entry));
+        if (FileStat.Of(file).Size > entry.Length)
         {
-            Folder.Remove(folder, entry.Path.Name);
-            return null;
+            Disk.SetLength(file, entry.Length, WholePath(entry));
         }
+    }
 
-        // Whole, forced and locked before it has its name: whoever opens it by name finds all of it, or waits. It is
-        // not emptied first, because that would give back the space that was set aside.
-        SafeFileHandle? file = NewFiles.Open(key, entry.Path, folder);
-        try
+    /// <summary>True if the file has its name. It belongs to the lock table then.</summary>
+    private bool GiveName(BranchKey key, RedoEntry entry, SafeFileHandle folder, SafeFileHandle file, LockOwner owner)
+    {
+        _ = OsLock.TryTake(file);
+        bool isGiven = _newFiles.GiveName(key, entry.Path, folder, file);
+        if (isGiven)
         {
-            Disk.WriteAt(file, 0, entry.Content.Span, WholePath(entry));
-            if (FileStat.Of(file).Size > entry.Length)
-            {
-                Disk.SetLength(file, entry.Length, WholePath(entry));
-            }
-
-            Force(file, entry.Path.Text);
-            _ = OsLock.TryTake(file);
-            if (!_newFiles.GiveName(key, entry.Path, folder, file))
-            {
-                return BaseCheck.Appeared(entry);
-            }
-
             locks.Adopt(owner.Held[entry.Path.Text], file);
-            file = null;
-            return null;
         }
-        finally
-        {
-            file?.Dispose();
-        }
+
+        return isGiven;
     }
 
     private string WholePath(RedoEntry entry) => Path.Combine(root.FilePathText, entry.Path.Text);
 
-    private void Force(SafeFileHandle file, string name)
+    private Task ForceAsync(List<(SafeFileHandle File, string Name)> files) => disk.ForEachAsync(files, one =>
     {
-        Disk.Force(file, name);
+        Disk.Force(one.File, one.Name);
         Interlocked.Increment(ref _fileForces);
-    }
+    });
 }

@@ -1,6 +1,7 @@
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Files.Locks;
 using Ccr.Resources.Files.Store;
+using Microsoft.Win32.SafeHandles;
 
 namespace Ccr.Resources.Files.Redo;
 
@@ -26,42 +27,35 @@ internal static class RedoBuilder
     /// <summary>Null where nothing is changed.</summary>
     private static RedoEntry? EntryOf(FileUpdate update, LockedFile file, RootFolder root)
     {
-        switch (update.Seen.Exists, update.Exists)
+        if (!update.Existed)
         {
-            case (true, true):
-                byte[] hash = ContentHash.Of(update.Content.Span);
-                return update.Length == update.Seen.Size && hash.AsSpan().SequenceEqual(update.Seen.Hash)
-                    ? null
-                    : new RedoEntry(
-                        update.Path, RedoKind.Write, update.Seen, CheckedBase(update, file, root), update.Length, hash,
-                        update.Content);
-            case (true, false):
-                CheckedBase(update, file, root);
-                return new RedoEntry(update.Path, RedoKind.Delete, update.Seen, BaseSectors.None, 0, [], default);
-            case (false, true):
-                CheckMissing(update, root);
-                return new RedoEntry(
-                    update.Path, RedoKind.Create, update.Seen, BaseSectors.None, update.Length,
-                    ContentHash.Of(update.Content.Span), update.Content);
-            default:
+            if (!update.Exists)
+            {
                 return null;
+            }
+
+            CheckMissing(update, root);
+            return new RedoEntry(update.Path, RedoKind.Create, 0, update.Length, [.. update.Ranges()]);
         }
+
+        if (file.File is not { } there || !root.Names(update.Path, there) || FileStat.Of(there).Size != update.BaseSize)
+        {
+            throw Changed(update);
+        }
+
+        RedoRange[] ranges = [.. update.Ranges().Select(range => WithCheckedBase(update, range, there))];
+        bool isSame = update.Exists && update.Length == update.BaseSize
+            && ranges.All(range => FilePieces.AreIn(there, range.Offset, range.Content.Span));
+        RedoKind kind = update.Exists ? RedoKind.Write : RedoKind.Delete;
+        return isSame ? null : new RedoEntry(update.Path, kind, update.BaseSize, update.Length, ranges);
     }
 
-    private static BaseSectors CheckedBase(FileUpdate update, LockedFile file, RootFolder root)
+    private static RedoRange WithCheckedBase(FileUpdate update, RedoRange range, SafeFileHandle file)
     {
-        bool same = file.File is not null && root.Names(update.Path, file.File)
-            && FileStat.Of(file.File).Size == update.Seen.Size;
-        if (same)
-        {
-            (BaseSectors sectors, byte[] hash) = BaseSectors.Of(file.File!, update.Length);
-            if (hash.AsSpan().SequenceEqual(update.Seen.Hash))
-            {
-                return sectors;
-            }
-        }
-
-        throw Changed(update);
+        BaseSectors now = BaseSectors.Of(file, range.Offset, range.BaseLength, range.Length);
+        return now.Sums.AsSpan().SequenceEqual(range.Sectors.Sums)
+            ? range with { Sectors = now }
+            : throw Changed(update);
     }
 
     private static void CheckMissing(FileUpdate update, RootFolder root)

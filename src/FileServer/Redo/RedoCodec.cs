@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Text;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -7,42 +8,24 @@ namespace Ccr.Resources.Files.Redo;
 
 /// <summary>
 /// The octets of images and outcomes: a prelude (magic, length and CRC-32C of the head), the head, and, for images,
-/// the new contents one after the other, each covered by its hash in the head. See ../README.md.
+/// the new contents one after the other, each covered by its checksum in the head. See ../README.md.
 /// </summary>
 internal static class RedoCodec
 {
     /// <summary>Octets before the head.</summary>
     internal const int PreludeOctets = 16;
     private const int HeadOctetsMax = 256 << 20;
-    private const long ImageMagic = 0x31_4F_44_45_52_52_43_43;
+    private const int RangesMax = FileLimits.FileOctetsMax / BaseSectors.SectorOctets;
+    private const long ImageMagic = 0x32_4F_44_45_52_52_43_43; // CCRREDO2
+    private const long WholeFilesMagic = 0x31_4F_44_45_52_52_43_43; // CCRREDO1
     private const long OutcomeMagic = 0x31_54_55_4F_52_52_43_43;
 
-    /// <summary>Prelude and head of an image.</summary>
-    internal static byte[] WriteHead(RedoImage image) => Frame(ImageMagic, writer =>
-    {
-        WriteKey(writer, image.Key, image.Promised);
-        writer.Write(image.Decided);
-        writer.Write(image.Entries.Count);
-        foreach (RedoEntry entry in image.Entries)
-        {
-            writer.Write(entry.Path.Text);
-            writer.Write((byte)entry.Kind);
-            writer.Write(entry.Base.Exists);
-            writer.Write(entry.Base.Inode);
-            writer.Write(entry.Base.Size);
-            WriteOctets(writer, entry.Base.Hash);
-            WriteOctets(writer, entry.Sectors.Sums);
-            WriteOctets(writer, entry.Sectors.Edge);
-            WriteOctets(writer, entry.Hash);
-            writer.Write(entry.Length);
-        }
-
-        writer.Write(image.Folders.Count);
-        foreach (string folder in image.Folders)
-        {
-            writer.Write(folder);
-        }
-    });
+    /// <summary>An image as its prelude and head, and then its contents, which are not copied.</summary>
+    internal static List<ReadOnlyMemory<byte>> WriteImage(RedoImage image) =>
+    [
+        Frame(ImageMagic, writer => WriteHead(writer, image)),
+        .. image.Entries.SelectMany(entry => entry.Ranges).Select(range => range.Content),
+    ];
 
     /// <summary>An outcome, whole.</summary>
     internal static byte[] WriteOutcome(KeptOutcome outcome) => Frame(OutcomeMagic, writer =>
@@ -61,26 +44,119 @@ internal static class RedoCodec
     }
 
     /// <summary>Reads prelude and head of an image, its contents left out; null when they are damaged.</summary>
-    internal static RedoImage? ReadHead(byte[] octets) => Unframe(octets, ImageMagic, reader =>
+    internal static RedoImage? ReadHead(ReadOnlyMemory<byte> octets) =>
+        Unframe(octets.Span, ImageMagic, reader => ReadHead(reader, ReadEntry))
+        ?? Unframe(octets.Span, WholeFilesMagic, reader => ReadHead(reader, ReadWholeFile));
+
+    /// <summary>Reads an image with its contents; null when it is damaged.</summary>
+    internal static RedoImage? ReadImage(ReadOnlyMemory<byte> octets)
+    {
+        if (ReadHead(octets) is not { } image)
+        {
+            return null;
+        }
+
+        octets = octets[(PreludeOctets + HeadLength(octets.Span))..];
+        List<RedoEntry> entries = [];
+        foreach (RedoEntry entry in image.Entries)
+        {
+            List<RedoRange> ranges = [];
+            foreach (RedoRange range in entry.Ranges)
+            {
+                if (range.Length > octets.Length || !IsWhole(range, octets.Span[..range.Length]))
+                {
+                    return null;
+                }
+
+                ranges.Add(range with { Content = octets[..range.Length] });
+                octets = octets[range.Length..];
+            }
+
+            entries.Add(entry with { Ranges = ranges });
+        }
+
+        return image with { Entries = entries };
+    }
+
+    private static byte[] ChecksumOf(ReadOnlySpan<byte> content) => BitConverter.GetBytes(Crc32C.Of(content));
+
+    private static bool IsWhole(RedoRange range, ReadOnlySpan<byte> content) => content.IsEmpty
+        || range.Checksum.AsSpan().SequenceEqual(
+            range.Checksum.Length == SHA256.HashSizeInBytes ? SHA256.HashData(content) : ChecksumOf(content));
+
+    private static void WriteHead(BinaryWriter writer, RedoImage image)
+    {
+        WriteKey(writer, image.Key, image.Promised);
+        writer.Write(image.Decided);
+        writer.Write(image.Entries.Count);
+        foreach (RedoEntry entry in image.Entries)
+        {
+            writer.Write(entry.Path.Text);
+            writer.Write((byte)entry.Kind);
+            writer.Write(entry.BaseSize);
+            writer.Write(entry.Length);
+            writer.Write(entry.Ranges.Count);
+            foreach (RedoRange range in entry.Ranges)
+            {
+                writer.Write(range.Offset);
+                writer.Write(range.Length);
+                writer.Write(range.BaseLength);
+                WriteOctets(writer, range.Sectors.Sums);
+                WriteOctets(writer, range.Sectors.Edge);
+                WriteOctets(writer, ChecksumOf(range.Content.Span));
+            }
+        }
+
+        writer.Write(image.Folders.Count);
+        foreach (string folder in image.Folders)
+        {
+            writer.Write(folder);
+        }
+    }
+
+    private static RedoImage ReadHead(BinaryReader reader, Func<BinaryReader, FilePath, RedoKind, RedoEntry> readEntry)
     {
         (BranchKey key, ManagerIdentity promised) = ReadKey(reader);
         bool decided = reader.ReadBoolean();
         RedoEntry[] entries = new RedoEntry[Checked(reader.ReadInt32(), FileLimits.FilesPerActionMax)];
         for (int i = 0; i < entries.Length; i++)
         {
-            FilePath path = FilePath.Parse(reader.ReadString());
-            RedoKind kind = (RedoKind)reader.ReadByte();
-            bool exists = reader.ReadBoolean();
-            ulong inode = reader.ReadUInt64();
-            long size = reader.ReadInt64();
-            FileBase was = new(exists, inode, size, ReadOctets(reader));
-            BaseSectors sectors = new(ReadOctets(reader), ReadOctets(reader));
-            byte[] hash = ReadOctets(reader);
-            entries[i] = new RedoEntry(path, kind, was, sectors, reader.ReadInt32(), hash, default);
+            entries[i] = readEntry(reader, FilePath.Parse(reader.ReadString()), (RedoKind)reader.ReadByte());
         }
 
         return new RedoImage(key, promised, decided, entries) { Folders = ReadFolders(reader) };
-    });
+    }
+
+    private static RedoEntry ReadEntry(BinaryReader reader, FilePath path, RedoKind kind)
+    {
+        int baseSize = ReadSize(reader), length = ReadSize(reader);
+        RedoRange[] ranges = new RedoRange[Checked(reader.ReadInt32(), RangesMax)];
+        for (int i = 0; i < ranges.Length; i++)
+        {
+            ranges[i] = new(ReadSize(reader), ReadSize(reader), ReadSize(reader), ReadSectors(reader), default)
+            {
+                Checksum = ReadOctets(reader),
+            };
+        }
+
+        return new RedoEntry(path, kind, baseSize, length, ranges);
+    }
+
+    /// <summary>An entry of format 1, which holds the whole new file.</summary>
+    private static RedoEntry ReadWholeFile(BinaryReader reader, FilePath path, RedoKind kind)
+    {
+        _ = (reader.ReadBoolean(), reader.ReadUInt64()); // whether the base existed, and its inode
+        int baseSize = (int)reader.ReadInt64();
+        byte[] baseHash = ReadOctets(reader);
+        BaseSectors sectors = ReadSectors(reader);
+        byte[] hash = ReadOctets(reader);
+        RedoRange whole = new(0, ReadSize(reader), baseSize, sectors, default) { Checksum = hash };
+        return new RedoEntry(path, kind, baseSize, whole.Length, [whole]) { BaseHash = baseHash };
+    }
+
+    private static BaseSectors ReadSectors(BinaryReader reader) => new(ReadOctets(reader), ReadOctets(reader));
+
+    private static int ReadSize(BinaryReader reader) => Checked(reader.ReadInt32(), int.MaxValue);
 
     /// <summary>Images of older versions end before them.</summary>
     private static string[] ReadFolders(BinaryReader reader)
@@ -101,7 +177,7 @@ internal static class RedoCodec
     }
 
     /// <summary>Reads an outcome; null when it is damaged.</summary>
-    internal static KeptOutcome? ReadOutcome(byte[] octets) => Unframe(octets, OutcomeMagic, reader =>
+    internal static KeptOutcome? ReadOutcome(ReadOnlyMemory<byte> octets) => Unframe(octets.Span, OutcomeMagic, reader =>
     {
         (BranchKey key, ManagerIdentity promised) = ReadKey(reader);
         bool onePhase = reader.ReadBoolean();
@@ -122,17 +198,17 @@ internal static class RedoCodec
         return frame;
     }
 
-    private static T? Unframe<T>(byte[] octets, long magic, Func<BinaryReader, T> readHead)
+    private static T? Unframe<T>(ReadOnlySpan<byte> octets, long magic, Func<BinaryReader, T> readHead)
         where T : class
     {
         int length = HeadLength(octets);
         if (length == 0 || octets.Length < PreludeOctets + length || BitConverter.ToInt64(octets) != magic
-            || BitConverter.ToUInt32(octets, 12) != Crc32C.Of(octets.AsSpan(PreludeOctets, length)))
+            || BitConverter.ToUInt32(octets[12..]) != Crc32C.Of(octets.Slice(PreludeOctets, length)))
         {
             return null;
         }
 
-        using BinaryReader reader = new(new MemoryStream(octets, PreludeOctets, length), Encoding.UTF8);
+        using BinaryReader reader = new(new MemoryStream(octets.Slice(PreludeOctets, length).ToArray()), Encoding.UTF8);
         try
         {
             return readHead(reader);

@@ -17,22 +17,31 @@ internal enum RedoKind : byte
     Delete = 3,
 }
 
+/// <summary>A part of a file that a commit writes.</summary>
+/// <param name="Offset">Where it begins, at the start of a sector.</param>
+/// <param name="Length">Octets of the new content.</param>
+/// <param name="BaseLength">Octets of the base that it overwrites or cuts off.</param>
+/// <param name="Sectors">What those were.</param>
+/// <param name="Content">The new content; empty while the image lies on the disk alone.</param>
+internal sealed record RedoRange(
+    int Offset, int Length, int BaseLength, BaseSectors Sectors, ReadOnlyMemory<byte> Content)
+{
+    /// <summary>The checksum of the content in a stored image: CRC-32C, or SHA-256 in format 1.</summary>
+    internal byte[] Checksum { get; init; } = [];
+}
+
 /// <summary>The update of one file, complete: it can be done again and again.</summary>
 /// <param name="Path">The file.</param>
 /// <param name="Kind">What is done.</param>
-/// <param name="Base">What the file was.</param>
-/// <param name="Sectors">The same in detail, for a file that is written in place.</param>
-/// <param name="Length">Octets of the new content.</param>
-/// <param name="Hash">SHA-256 of the new content.</param>
-/// <param name="Content">The new content; empty while the image lies on the disk alone.</param>
+/// <param name="BaseSize">The file's size before.</param>
+/// <param name="Length">Its size afterwards.</param>
+/// <param name="Ranges">What changes, in order. A replacement, a creation and a deletion have one range.</param>
 internal sealed record RedoEntry(
-    FilePath Path,
-    RedoKind Kind,
-    FileBase Base,
-    BaseSectors Sectors,
-    int Length,
-    byte[] Hash,
-    ReadOnlyMemory<byte> Content);
+    FilePath Path, RedoKind Kind, int BaseSize, int Length, IReadOnlyList<RedoRange> Ranges)
+{
+    /// <summary>The SHA-256 of the whole base. Only format 1 has it, where a deletion has no other checksums.</summary>
+    internal byte[] BaseHash { get; init; } = [];
+}
 
 /// <summary>A branch, by its action and its own name.</summary>
 internal readonly record struct BranchKey(AtomicActionId Action, BranchId Branch)

@@ -4,8 +4,8 @@ using Ccr.Resources.Files.Store;
 
 namespace Ccr.Resources.Files.Service;
 
-/// <summary>The manager's orders, carried out by the store on the disk threads.</summary>
-internal sealed class FileBranches(FileStore store, DiskThreads disk) : IBranchResource
+/// <summary>The manager's orders, carried out by the store.</summary>
+internal sealed class FileBranches(FileStore store) : IBranchResource
 {
     /// <inheritdoc/>
     public ValueTask<Refusal?> BeginAsync(BranchContext branch, CancellationToken cancellation) =>
@@ -14,8 +14,8 @@ internal sealed class FileBranches(FileStore store, DiskThreads disk) : IBranchR
     /// <inheritdoc/>
     public async ValueTask<BranchVote> PrepareAsync(BranchContext branch, CancellationToken cancellation)
     {
-        BranchAnswer answer = await disk.RunAsync(
-            () => store.Prepare(branch.Action, branch.Branch, branch.Manager)).ConfigureAwait(false);
+        BranchAnswer answer =
+            await store.PrepareAsync(branch.Action, branch.Branch, branch.Manager).ConfigureAwait(false);
         return answer.Kind switch
         {
             AnswerKind.Ready => BranchVote.Ready,
@@ -27,25 +27,23 @@ internal sealed class FileBranches(FileStore store, DiskThreads disk) : IBranchR
 
     /// <inheritdoc/>
     public async ValueTask<BranchEnd> CommitAsync(BranchContext branch, CancellationToken cancellation) => EndOf(
-        branch,
-        await disk.RunAsync(() => store.Commit(branch.Action, branch.Branch, branch.Manager)).ConfigureAwait(false));
+        branch, await store.CommitAsync(branch.Action, branch.Branch, branch.Manager).ConfigureAwait(false));
 
     /// <inheritdoc/>
     public async ValueTask<BranchEnd> RollbackAsync(BranchContext branch, CancellationToken cancellation) => EndOf(
-        branch,
-        await disk.RunAsync(() => store.Rollback(branch.Action, branch.Branch, branch.Manager)).ConfigureAwait(false));
+        branch, await store.RollbackAsync(branch.Action, branch.Branch, branch.Manager).ConfigureAwait(false));
 
     /// <inheritdoc/>
     public async ValueTask<BranchEnd> CommitOnePhaseAsync(BranchContext branch, CancellationToken cancellation)
     {
-        BranchAnswer answer = await disk.RunAsync(
-            () => store.CommitOnePhase(branch.Action, branch.Branch, branch.Manager)).ConfigureAwait(false);
+        BranchAnswer answer =
+            await store.CommitOnePhaseAsync(branch.Action, branch.Branch, branch.Manager).ConfigureAwait(false);
         return EndOf(branch, answer);
     }
 
     /// <inheritdoc/>
     public async ValueTask ForgetAsync(BranchContext branch, CancellationToken cancellation) =>
-        await disk.RunAsync(() => store.ForgetBranch(branch.Action, branch.Branch)).ConfigureAwait(false);
+        await store.ForgetBranchAsync(branch.Action, branch.Branch).ConfigureAwait(false);
 
     /// <inheritdoc/>
     public IReadOnlyList<FoundBranch> Found() => store.Found();

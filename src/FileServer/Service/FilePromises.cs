@@ -47,14 +47,14 @@ internal sealed class FilePromises : IDisposable
 
     /// <summary>Commits or rolls back what was promised for an action; false when nothing was.</summary>
     /// <exception cref="IOException">It could not be done; the message says why, and the promise stands.</exception>
-    public bool End(AtomicActionId action, bool commits)
+    public async Task<bool> EndAsync(AtomicActionId action, bool commits)
     {
         FoundBranch[] promised = [.. All.Where(one => one.Action.Equals(action))];
         foreach (FoundBranch branch in promised)
         {
-            BranchAnswer answer = commits
-                ? _store.Commit(branch.Action, branch.Branch, branch.Promised)
-                : _store.Rollback(branch.Action, branch.Branch, branch.Promised);
+            BranchAnswer answer = await (commits
+                ? _store.CommitAsync(branch.Action, branch.Branch, branch.Promised)
+                : _store.RollbackAsync(branch.Action, branch.Branch, branch.Promised)).ConfigureAwait(false);
             if (answer.Refusal is { } refusal)
             {
                 throw new IOException(refusal.Text);

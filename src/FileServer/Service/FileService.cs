@@ -12,17 +12,14 @@ namespace Ccr.Resources.Files.Service;
 internal sealed class FileService : IAsyncDisposable
 {
     private readonly FileStore _store;
-    private readonly DiskThreads _disk;
     private readonly FrameListener _local;
     private readonly FrameListener _remote;
     private readonly CcrServer _server;
     private int _disposed;
 
-    private FileService(
-        FileStore store, DiskThreads disk, FrameListener local, FrameListener remote, CcrServer server)
+    private FileService(FileStore store, FrameListener local, FrameListener remote, CcrServer server)
     {
         _store = store;
-        _disk = disk;
         _local = local;
         _remote = remote;
         _server = server;
@@ -64,6 +61,7 @@ internal sealed class FileService : IAsyncDisposable
                 StateFolder = options.StateFolder,
                 WaitLimitMs = options.WaitLimitMs,
                 WaitJitterPercent = options.WaitJitterPercent,
+                DiskThreads = options.DiskThreads,
                 Time = time,
                 Warn = line => log.FilesWarning(line),
                 NoSpace = new RareWords(log.WriteFailed, time).Say,
@@ -93,7 +91,6 @@ internal sealed class FileService : IAsyncDisposable
         await _local.DisposeAsync().ConfigureAwait(false);
         await _remote.DisposeAsync().ConfigureAwait(false);
         Array.ForEach(Watches, one => one.Dispose());
-        _disk.Dispose();
         _store.Dispose();
     }
 
@@ -114,7 +111,6 @@ internal sealed class FileService : IAsyncDisposable
             AnnouncedPort = options.AnnouncedPort,
         });
         FrameListener? local = null;
-        DiskThreads? disk = null;
         DiskWatch[] watches =
         [
             new(options.RootFolder, layout.Root, FreeSpace.Of, log),
@@ -125,7 +121,6 @@ internal sealed class FileService : IAsyncDisposable
             local = FrameListener.Start(
                 "unix:" + layout.FilesSocket, sink, listening with { GroupId = access.GroupId });
             NodeLayout.WriteAddress(layout.FilesAddressFile, remote.Address);
-            disk = new DiskThreads(options.DiskThreads);
             CcrServer server = CcrServer.Start(
                 ServerOptions(store, options, layout, [local.Address, remote.Address], time, log) with
                 {
@@ -135,13 +130,12 @@ internal sealed class FileService : IAsyncDisposable
                         store.ReadWaiters(findings);
                     },
                 },
-                new FileBranches(store, disk));
-            return new FileService(store, disk, local, remote, server) { Watches = watches };
+                new FileBranches(store));
+            return new FileService(store, local, remote, server) { Watches = watches };
         }
         catch
         {
             Array.ForEach(watches, one => one.Dispose());
-            disk?.Dispose();
             if (local is not null)
             {
                 await local.DisposeAsync().ConfigureAwait(false);

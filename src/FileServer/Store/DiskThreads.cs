@@ -1,14 +1,15 @@
 using System.Collections.Concurrent;
 
-namespace Ccr.Resources.Files.Service;
+namespace Ccr.Resources.Files.Store;
 
 /// <summary>
-/// Threads that wait for the disk, so that the thread pool does not: Prepare and Commit block on forces. At most one
-/// order of a branch is under way, so that the queue is bounded by the open branches.
+/// Threads that wait for the disk, so that the thread pool does not. Work that awaits something, such as the journal's
+/// flush, holds no thread meanwhile. It returns to these threads with <c>ConfigureAwait(true)</c>.
 /// </summary>
-internal sealed class DiskThreads : IDisposable
+internal sealed class DiskThreads : TaskScheduler, IDisposable
 {
-    private readonly BlockingCollection<Action> _work = [];
+    private readonly BlockingCollection<Task> _work = [];
+    private readonly CountdownEvent _running = new(1);
     private readonly Thread[] _threads;
 
     internal DiskThreads(int count)
@@ -21,42 +22,74 @@ internal sealed class DiskThreads : IDisposable
         Array.ForEach(_threads, thread => thread.Start());
     }
 
-    /// <summary>Does work on one of the threads; its exception goes to the caller.</summary>
-    internal Task<T> RunAsync<T>(Func<T> work)
+    /// <inheritdoc/>
+    public override int MaximumConcurrencyLevel => _threads.Length;
+
+    /// <summary>Does work on these threads; its exception goes to the caller.</summary>
+    internal async Task<T> RunAsync<T>(Func<Task<T>> work)
     {
-        TaskCompletionSource<T> done = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        _work.Add(() =>
+        ObjectDisposedException.ThrowIf(!_running.TryAddCount(), this);
+        try
         {
-            try
-            {
-                done.SetResult(work());
-            }
-            catch (OutOfMemoryException full)
-            {
-                // To whoever waits it is a failure like others, which is answered.
-                done.SetException(new IOException("The file Server is out of memory.", full));
-            }
-            catch (Exception failure)
-            {
-                done.SetException(failure);
-            }
-        });
-        return done.Task;
+            return await Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.None, this)
+                .Unwrap().ConfigureAwait(false);
+        }
+        catch (OutOfMemoryException full)
+        {
+            // To whoever waits it is a failure like others, which is answered.
+            throw new IOException("The file Server is out of memory.", full);
+        }
+        finally
+        {
+            _running.Signal();
+        }
     }
 
-    /// <inheritdoc/>
+    /// <summary>Does work for several items at once. Also a failure waits for those that have begun.</summary>
+    internal Task ForEachAsync<T>(List<T> items, Action<T> work)
+    {
+        if (items.Count <= 1)
+        {
+            items.ForEach(work);
+            return Task.CompletedTask;
+        }
+
+        return Parallel.ForEachAsync(
+            items,
+            new ParallelOptions { TaskScheduler = this, MaxDegreeOfParallelism = _threads.Length },
+            (item, _) =>
+            {
+                work(item);
+                return ValueTask.CompletedTask;
+            });
+    }
+
+    /// <summary>Waits for the work that has begun.</summary>
     public void Dispose()
     {
+        _running.Signal();
+        _running.Wait();
         _work.CompleteAdding();
         Array.ForEach(_threads, thread => thread.Join());
         _work.Dispose();
+        _running.Dispose();
     }
+
+    /// <inheritdoc/>
+    protected override void QueueTask(Task task) => _work.Add(task);
+
+    /// <inheritdoc/>
+    protected override bool TryExecuteTaskInline(Task task, bool taskWasPreviouslyQueued) =>
+        Current == this && TryExecuteTask(task);
+
+    /// <inheritdoc/>
+    protected override IEnumerable<Task> GetScheduledTasks() => _work;
 
     private void Run()
     {
-        foreach (Action work in _work.GetConsumingEnumerable())
+        foreach (Task task in _work.GetConsumingEnumerable())
         {
-            work();
+            TryExecuteTask(task);
         }
     }
 }

@@ -6,6 +6,7 @@ namespace Ccr.Resources.Files.Store;
 /// </summary>
 internal enum FaultPoint
 {
+    BeforeImage,
     ImageCreated,
     ImageWritten,
     SpaceReserved,

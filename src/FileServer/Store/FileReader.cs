@@ -17,10 +17,7 @@ internal static class FileReader
         int length = (int)Math.Min(read.Length, FileLimits.ContentOctetsMax);
         if (update is not null)
         {
-            int start = (int)Math.Min(read.Offset, update.Length);
-            int taken = Math.Min(length, update.Length - start);
-            return new FilesReply(
-                reference, update.Exists, update.Length, update.Content.Slice(start, taken).ToArray());
+            return new FilesReply(reference, update.Exists, update.Length, update.Read(read.Offset, length, file.File));
         }
 
         if (file.File is null)

@@ -4,44 +4,42 @@ using Ccr.Resources.Files.Redo;
 
 namespace Ccr.Resources.Files.Store;
 
-/// <summary>The manager's orders.</summary>
+/// <summary>The manager's orders. They run on the disk threads, and return there after each wait.</summary>
 internal sealed partial class FileStore
 {
     /// <summary>
     /// Asks whether the branch can be committed. Ready means: its image is forced, and no crash can take it away.
     /// A refusal ends the branch.
     /// </summary>
-    internal BranchAnswer Prepare(AtomicActionId actionId, BranchId branch, ManagerIdentity manager)
+    internal Task<BranchAnswer> PrepareAsync(AtomicActionId actionId, BranchId branch, ManagerIdentity manager)
     {
         BranchKey key = new(actionId, branch);
-        return WithBranch(key, NotBegun, (action, found) => found.IsReady
-            ? BranchAnswer.Refused(RefusalCode.WrongState, $"The {key} is already prepared.")
-            : PrepareActive(action, found, new RedoImage(key, manager, false, [])));
+        return WithBranchAsync(key, NotBegun, (action, found) => found.IsReady
+            ? WrongStateAsync($"The {key} is already prepared.")
+            : PrepareActiveAsync(action, found, new RedoImage(key, manager, false, [])));
     }
 
     /// <summary>Commits a prepared branch; all its updates are visible at once to those who lock.</summary>
-    internal BranchAnswer Commit(AtomicActionId actionId, BranchId branch, ManagerIdentity manager)
+    internal Task<BranchAnswer> CommitAsync(AtomicActionId actionId, BranchId branch, ManagerIdentity manager)
     {
         BranchKey key = new(actionId, branch);
-        return WithBranch(key, CommittedBefore, (action, found) => !found.IsReady
-            ? BranchAnswer.Refused(RefusalCode.WrongState, $"The {key} has not been prepared: it cannot be committed.")
-            : NotMine(found, manager) ?? CommitReady(action, found));
+        return WithBranchAsync(key, CommittedBefore, (action, found) => !found.IsReady
+            ? WrongStateAsync($"The {key} has not been prepared: it cannot be committed.")
+            : NotMine(found, manager) is { } notMine ? Task.FromResult(notMine) : CommitReadyAsync(action, found));
     }
 
     /// <summary>Decides alone (SEM-5): one forced write holds the updates and the decision.</summary>
-    internal BranchAnswer CommitOnePhase(AtomicActionId actionId, BranchId branch, ManagerIdentity manager)
+    internal Task<BranchAnswer> CommitOnePhaseAsync(AtomicActionId actionId, BranchId branch, ManagerIdentity manager)
     {
         BranchKey key = new(actionId, branch);
-        return WithBranch(key, EndedBefore, (action, found) => found.IsReady
-            ? BranchAnswer.Refused(RefusalCode.WrongState, $"The {key} is prepared: order commit or rollback.")
-            : CommitActive(action, found, new RedoImage(key, manager, true, [])));
+        return WithBranchAsync(key, EndedBefore, (action, found) => found.IsReady
+            ? WrongStateAsync($"The {key} is prepared: order commit or rollback.")
+            : CommitActiveAsync(action, found, new RedoImage(key, manager, true, [])));
     }
 
     /// <summary>Forgets a branch's updates. One that is not prepared may be rolled back for any reason.</summary>
-    internal BranchAnswer Rollback(AtomicActionId actionId, BranchId branch, ManagerIdentity manager)
-    {
-        BranchKey key = new(actionId, branch);
-        return WithBranch(key, EndedBefore, (action, found) =>
+    internal Task<BranchAnswer> RollbackAsync(AtomicActionId actionId, BranchId branch, ManagerIdentity manager) =>
+        WithBranchAsync(new BranchKey(actionId, branch), EndedBefore, async (action, found) =>
         {
             if (found.IsReady && NotMine(found, manager) is { } notMine)
             {
@@ -51,17 +49,16 @@ internal sealed partial class FileStore
             Doom(action, new Refusal(RefusalCode.Asked, $"Transaction {actionId} is rolled back."));
             if (found.IsReady)
             {
-                Forget(action, found.Image!);
+                await ForgetAsync(action, found.Image!).ConfigureAwait(true);
             }
 
             End(action, branch, DoneOutcome.RolledBack);
             return BranchAnswer.RolledBack;
         });
-    }
 
     /// <summary>The manager has noted a kept outcome: it need not be kept any longer.</summary>
     /// <returns>False when there was none.</returns>
-    internal bool ForgetBranch(AtomicActionId actionId, BranchId branch)
+    internal Task<bool> ForgetBranchAsync(AtomicActionId actionId, BranchId branch) => _disk.RunAsync(() =>
     {
         BranchKey key = new(actionId, branch);
         lock (_gate)
@@ -69,12 +66,15 @@ internal sealed partial class FileStore
             bool kept = _outcomes.Remove(key);
             if (kept)
             {
-                Try(() => _state.RemoveOutcome(key));
+                Try(() => _records.RemoveOutcome(key));
             }
 
-            return kept;
+            return Task.FromResult(kept);
         }
-    }
+    });
+
+    private static Task<BranchAnswer> WrongStateAsync(string text) =>
+        Task.FromResult(BranchAnswer.Refused(RefusalCode.WrongState, text));
 
     private static BranchAnswer NotBegun(BranchKey key) => BranchAnswer.Refused(
         RefusalCode.NotBegun,
@@ -89,30 +89,27 @@ internal sealed partial class FileStore
             RefusalCode.NotMine, $"Branch {found.Id} was prepared for {promised}, not {manager}: it stays prepared.");
     }
 
-    private BranchAnswer WithBranch(
-        BranchKey key, Func<BranchKey, BranchAnswer> unknown, Func<StoreAction, StoreBranch, BranchAnswer> act)
+    private Task<BranchAnswer> WithBranchAsync(
+        BranchKey key, Func<BranchKey, BranchAnswer> unknown, Func<StoreAction, StoreBranch, Task<BranchAnswer>> act)
     {
-        if (FindAction(key.Action) is { } action)
-        {
-            lock (action.Orders)
-            {
-                StoreBranch? found;
-                lock (action.Gate)
-                {
-                    found = action.Branches.GetValueOrDefault(key.Branch);
-                }
+        return _disk.RunAsync(
+            () => FindAction(key.Action) is { } action ? action.InTurnAsync(() => ActAsync(action)) : UnknownAsync());
 
-                if (found is not null)
-                {
-                    return _failed != 0 ? BranchAnswer.Silent : act(action, found);
-                }
+        Task<BranchAnswer> ActAsync(StoreAction action)
+        {
+            StoreBranch? found;
+            lock (action.Gate)
+            {
+                found = action.Branches.GetValueOrDefault(key.Branch);
             }
+
+            return found is null || _failed != 0 ? UnknownAsync() : act(action, found);
         }
 
-        return _failed != 0 ? BranchAnswer.Silent : unknown(key);
+        Task<BranchAnswer> UnknownAsync() => Task.FromResult(_failed != 0 ? BranchAnswer.Silent : unknown(key));
     }
 
-    private BranchAnswer PrepareActive(StoreAction action, StoreBranch branch, RedoImage image)
+    private async Task<BranchAnswer> PrepareActiveAsync(StoreAction action, StoreBranch branch, RedoImage image)
     {
         try
         {
@@ -123,60 +120,61 @@ internal sealed partial class FileStore
                 return BranchAnswer.NoChange;
             }
 
-            _state.WriteImage(image, () => _applier.Reserve(image, action.Owner));
+            await _records.WriteImageAsync(image, () => _applier.Reserve(image, action.Owner)).ConfigureAwait(true);
             branch.Image = image;
             _locks.MarkInDoubt(action.Owner);
             return BranchAnswer.Ready;
         }
-        catch (StoreRefusedException refused)
+        catch (Exception failure) when (failure is StoreRefusedException || IsFailure(failure))
         {
-            return RefusePrepare(action, branch, image, refused.Refusal);
-        }
-        catch (Exception failure) when (IsFailure(failure))
-        {
-            return RefusePrepare(action, branch, image, RefusalOf(failure));
+            Refusal refusal = (failure as StoreRefusedException)?.Refusal ?? RefusalOf(failure);
+            await ForgetAsync(action, image).ConfigureAwait(true);
+            Doom(action, refusal);
+            End(action, branch.Id, DoneOutcome.RolledBack);
+            return BranchAnswer.Refused(refusal);
         }
     }
 
     private RedoImage BuildImage(StoreAction action, RedoImage head) =>
         _newFolders.Join(RedoBuilder.Build(head, action.Close(), action.Owner, _root));
 
-    private BranchAnswer RefusePrepare(StoreAction action, StoreBranch branch, RedoImage image, Refusal refusal)
-    {
-        // An image that cannot be removed is found at the next start, and rolled back by its manager then.
-        Forget(action, image);
-        Doom(action, refusal);
-        End(action, branch.Id, DoneOutcome.RolledBack);
-        return BranchAnswer.Refused(refusal);
-    }
-
-    private void Forget(StoreAction action, RedoImage image)
+    /// <summary>
+    /// An image that cannot be removed stops the Server, because no other may follow it for the same files. The next
+    /// start finds it, and its manager rolls it back.
+    /// </summary>
+    private async Task ForgetAsync(StoreAction action, RedoImage image)
     {
         Try(() => _applier.Unreserve(image, action.Owner));
-        Try(() => _state.RemoveImage(image.Key));
+        try
+        {
+            await _records.RemoveImageAsync(image.Key).ConfigureAwait(true);
+        }
+        catch (IOException failure)
+        {
+            Fail($"The rollback of {image.Key} could not be completed: {failure.Message} The next start retries it.");
+        }
     }
 
-    private BranchAnswer CommitReady(StoreAction action, StoreBranch branch)
+    private async Task<BranchAnswer> CommitReadyAsync(StoreAction action, StoreBranch branch)
     {
         BranchKey key = branch.Image!.Key;
         try
         {
-            RedoImage? whole = branch.Recovered ? _state.LoadImage(key) : branch.Image;
+            RedoImage? whole = branch.Recovered ? _records.LoadImage(key) : branch.Image;
             if (whole is null)
             {
-                return EndDamaged(action, new KeptOutcome(
-                    key, branch.Image.Promised, false, DoneOutcome.Hazard,
-                    $"The redo image of {key} is damaged; its files were left as they are."));
+                return await EndDamagedAsync(
+                    action, branch.Image, DoneOutcome.Hazard,
+                    $"The redo image of {key} is damaged; its files were left as they are.").ConfigureAwait(true);
             }
 
-            ApplyResult result = _applier.Apply(whole, action.Owner, branch.Recovered);
+            ApplyResult result = await _applier.ApplyAsync(whole, action.Owner, branch.Recovered).ConfigureAwait(true);
             if (result.Damages.Count > 0)
             {
-                return EndDamaged(action, new KeptOutcome(
-                    key, whole.Promised, false, DoneOutcome.Mix, DamageText(result)));
+                return await EndDamagedAsync(action, whole, DoneOutcome.Mix, DamageText(result)).ConfigureAwait(true);
             }
 
-            RemoveApplied(key);
+            await _records.RemoveImageAsync(key).ConfigureAwait(true);
             End(action, branch.Id, DoneOutcome.Committed);
             return BranchAnswer.Committed;
         }
@@ -194,7 +192,7 @@ internal sealed partial class FileStore
         }
     }
 
-    private BranchAnswer CommitActive(StoreAction action, StoreBranch branch, RedoImage image)
+    private async Task<BranchAnswer> CommitActiveAsync(StoreAction action, StoreBranch branch, RedoImage image)
     {
         bool written = false, decided = false;
         try
@@ -207,30 +205,31 @@ internal sealed partial class FileStore
             }
 
             written = true;
-            _state.WriteImage(image, () => _applier.Reserve(image, action.Owner));
+            await _records.WriteImageAsync(image, () => _applier.Reserve(image, action.Owner)).ConfigureAwait(true);
             decided = true;
-            return ApplyDecided(action, image, recovered: false);
+            return await ApplyDecidedAsync(action, image, recovered: false).ConfigureAwait(true);
         }
         catch (Exception failure) when (failure is StoreRefusedException || IsFailure(failure))
         {
             string why = failure is StoreRefusedException ? failure.Message : RefusalOf(failure).Text;
-            if (decided || (written && (failure is ForceFailedException || !Undecide(action, image))))
+            if (decided || failure is ForceFailedException
+                || (written && !await TryUndecideAsync(action, image).ConfigureAwait(true)))
             {
                 Fail($"It is unknown whether {image.Key} is committed: {why} The next start resolves it.");
                 return BranchAnswer.Silent;
             }
 
-            return RefuseOnePhase(action, branch, why);
+            End(action, branch.Id, DoneOutcome.RolledBack);
+            return BranchAnswer.RolledBack with { Text = why };
         }
     }
 
-    /// <summary>Takes a decision back that was never forced; false when it cannot be known to be gone.</summary>
-    private bool Undecide(StoreAction action, RedoImage image)
+    /// <summary>Takes back a decision that nobody knows of; false when it cannot be known to be gone.</summary>
+    private async Task<bool> TryUndecideAsync(StoreAction action, RedoImage image)
     {
         try
         {
-            _state.RemoveImage(image.Key);
-            _state.Names.Force();
+            await _records.RemoveImageAsync(image.Key).ConfigureAwait(true);
             _applier.Unreserve(image, action.Owner);
             return true;
         }
@@ -239,20 +238,6 @@ internal sealed partial class FileStore
             _options.Warn(failure.Message);
             return false;
         }
-    }
-
-    private BranchAnswer RefuseOnePhase(StoreAction action, StoreBranch branch, string why)
-    {
-        End(action, branch.Id, DoneOutcome.RolledBack);
-        return BranchAnswer.RolledBack with { Text = why };
-    }
-
-    private void RemoveApplied(BranchKey key)
-    {
-        _state.RemoveImage(key);
-        _options.Fault(FaultPoint.ImageRemoved);
-        _state.Names.Force();
-        _options.Fault(FaultPoint.RemovalForced);
     }
 
     private void Try(Action tidying)

@@ -6,36 +6,24 @@ namespace Ccr.Resources.Files.Store;
 /// <summary>Outcomes that are kept, and what is answered when an order is repeated.</summary>
 internal sealed partial class FileStore
 {
-    private BranchAnswer ApplyDecided(StoreAction action, RedoImage image, bool recovered)
+    private async Task<BranchAnswer> ApplyDecidedAsync(StoreAction action, RedoImage image, bool recovered)
     {
-        ApplyResult result = _applier.Apply(image, action.Owner, recovered);
+        ApplyResult result = await _applier.ApplyAsync(image, action.Owner, recovered).ConfigureAwait(true);
         DoneOutcome outcome = result.Damages.Count > 0 ? DoneOutcome.Mix : DoneOutcome.Committed;
         string text = result.Damages.Count > 0 ? DamageText(result) : "";
-        return EndKept(action, new KeptOutcome(image.Key, image.Promised, true, outcome, text));
+        return await EndKeptAsync(action, new KeptOutcome(image.Key, image.Promised, true, outcome, text))
+            .ConfigureAwait(true);
     }
 
-    private BranchAnswer EndDamaged(StoreAction action, KeptOutcome outcome)
+    private Task<BranchAnswer> EndDamagedAsync(StoreAction action, RedoImage image, DoneOutcome outcome, string text)
     {
-        _options.Warn($"{outcome.Key}: {outcome.Text}");
-        return EndKept(action, outcome);
+        _options.Warn($"{image.Key}: {text}");
+        return EndKeptAsync(action, new KeptOutcome(image.Key, image.Promised, false, outcome, text));
     }
 
-    private BranchAnswer EndKept(StoreAction action, KeptOutcome outcome)
+    private async Task<BranchAnswer> EndKeptAsync(StoreAction action, KeptOutcome outcome)
     {
-        _state.WriteOutcome(outcome);
-        if (outcome.Outcome == DoneOutcome.Committed)
-        {
-            _state.RemoveImage(outcome.Key);
-        }
-        else
-        {
-            string kept = _state.SetImageAside(outcome.Key);
-            _options.Warn($"The updates of {outcome.Key} that could not be applied are kept in '{kept}'.");
-        }
-
-        _options.Fault(FaultPoint.ImageRemoved);
-        _state.Names.Force();
-        _options.Fault(FaultPoint.RemovalForced);
+        await _records.KeepOutcomeAsync(outcome).ConfigureAwait(true);
         lock (_gate)
         {
             _outcomes[outcome.Key] = outcome;
@@ -71,7 +59,7 @@ internal sealed partial class FileStore
                 : BranchAnswer.Committed;
         }
 
-        bool damaged = _isNew || _state.HasDamagedImage(key);
+        bool damaged = _last is null || _records.MayHaveLost(key);
         return damaged
             ? new BranchAnswer(
                 AnswerKind.Done,

@@ -3,6 +3,7 @@ using System.Text;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Files.Locks;
+using Ccr.Resources.Files.Records;
 using Ccr.Resources.Files.Redo;
 
 namespace Ccr.Resources.Files.Store;
@@ -10,7 +11,6 @@ namespace Ccr.Resources.Files.Store;
 /// <summary>The start: what earlier incarnations left, before any new work.</summary>
 internal sealed partial class FileStore
 {
-    private const string IncarnationFile = "incarnation";
     private const string ManagerFile = "manager";
     private static readonly TimeSpan WarnEvery = TimeSpan.FromSeconds(5);
 
@@ -37,13 +37,11 @@ internal sealed partial class FileStore
             RefuseVolatile(options.Root);
             RefuseVolatile(options.StateFolder);
             store = new FileStore(options, root, state);
-            await store.RecoverAsync(stop).ConfigureAwait(false);
-            return store;
+            return await store._disk.RunAsync(() => store.RecoverAsync(stop)).ConfigureAwait(false);
         }
         catch (Exception)
         {
-            store?._locks.Dispose();
-            state?.Dispose();
+            ((IDisposable?)store ?? state)?.Dispose();
             root.Dispose();
             throw;
         }
@@ -97,21 +95,17 @@ internal sealed partial class FileStore
 
     private static string WholePath(string path) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
 
-    private async Task RecoverAsync(CancellationToken stop)
+    private async Task<FileStore> RecoverAsync(CancellationToken stop)
     {
-        List<RedoImage> images = _state.FindImages(_options.Warn);
-        foreach (KeptOutcome outcome in _state.FindOutcomes())
-        {
-            _outcomes.Add(outcome.Key, outcome);
-        }
-
+        (List<RedoImage> images, List<KeptOutcome> outcomes) = _records.Find();
+        outcomes.ForEach(outcome => _outcomes[outcome.Key] = outcome);
         RaiseIncarnation(images);
         foreach (RedoImage image in images)
         {
             if (_outcomes.TryGetValue(image.Key, out KeptOutcome? ended))
             {
                 // The crash came between the forced outcome and the image's removal.
-                DropImage(ended);
+                await _records.DropImageAsync(ended).ConfigureAwait(true);
                 continue;
             }
 
@@ -119,30 +113,18 @@ internal sealed partial class FileStore
             _newFolders.Rejoin(image);
             foreach (RedoEntry entry in image.Entries)
             {
-                await LockAgainAsync(action, entry, stop).ConfigureAwait(false);
+                await LockAgainAsync(action, entry, stop).ConfigureAwait(true);
             }
 
             _locks.ClaimNamesAgain(
                 action.Owner, image.Entries.Where(entry => entry.Kind == RedoKind.Create).Select(entry => entry.Path));
             if (image.Decided)
             {
-                CompleteDecided(action, image);
+                await CompleteDecidedAsync(action, image).ConfigureAwait(true);
             }
         }
-    }
 
-    private void DropImage(KeptOutcome ended)
-    {
-        if (ended.Outcome == DoneOutcome.Committed)
-        {
-            _state.RemoveImage(ended.Key);
-        }
-        else
-        {
-            _state.SetImageAside(ended.Key);
-        }
-
-        _state.Names.Force();
+        return this;
     }
 
     private StoreAction Adopt(RedoImage image)
@@ -183,41 +165,38 @@ internal sealed partial class FileStore
         }
     }
 
-    private void CompleteDecided(StoreAction action, RedoImage head)
+    private async Task CompleteDecidedAsync(StoreAction action, RedoImage head)
     {
-        RedoImage? whole = _state.LoadImage(head.Key);
-        if (whole is not null)
+        if (_records.LoadImage(head.Key) is { } whole)
         {
-            ApplyDecided(action, whole, recovered: true);
+            await ApplyDecidedAsync(action, whole, recovered: true).ConfigureAwait(true);
             return;
         }
 
         // Its contents were never forced whole, so that the decision was not taken: nobody has been told of it.
-        Forget(action, head);
-        _state.Names.Force();
+        await ForgetAsync(action, head).ConfigureAwait(true);
         End(action, head.Key.Branch, DoneOutcome.RolledBack);
     }
 
     private void RaiseIncarnation(List<RedoImage> images)
     {
         string root = WholePath(_options.Root), state = WholePath(_options.StateFolder);
-        string[] lines = Encoding.UTF8.GetString(_state.ReadSmall(IncarnationFile) ?? []).Split('\n');
-        _isNew = lines is [""];
-        long last = 0;
-        if (!_isNew && (lines.Length < 2 || !long.TryParse(lines[0], out last) || last < 1))
-        {
-            throw new IOException(
-                $"'{_options.StateFolder}/{IncarnationFile}' does not hold the Server's incarnation: restore the state "
-                + "directory, or, if nothing is prepared, empty it.");
-        }
-
-        string? wasState = lines.Length > 3 ? lines[2] : null;
-        if (!_isNew && new PromisedRoot(_root, _state, root, state).Objection(lines[1], wasState, images) is { } why)
+        if (_last is not null
+            && new PromisedRoot(_root, _records, root, state).Objection(_last.Root, _last.State, images) is { } why)
         {
             throw new IOException(why);
         }
 
-        Incarnation = last + 1;
-        _state.WriteSmall(IncarnationFile, Encoding.UTF8.GetBytes($"{Incarnation}\n{root}\n{state}\n"));
+        IncarnationFile next = new(Incarnation, root, state, NeedsJournal: true);
+        next.Write(_state);
+        _current = next;
+    }
+
+    private void NoteCleanStop()
+    {
+        if (_current is not null && _failed == 0 && _records.IsEmpty)
+        {
+            (_current with { NeedsJournal = false }).Write(_state);
+        }
     }
 }

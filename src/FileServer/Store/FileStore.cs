@@ -1,20 +1,23 @@
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Files.Locks;
+using Ccr.Resources.Files.Records;
 using Ccr.Resources.Files.Redo;
 
 namespace Ccr.Resources.Files.Store;
 
 /// <summary>
-/// The file Server's engine: branches of atomic actions whose updates are whole files below one folder. It takes
+/// The file Server's engine: branches of atomic actions whose updates are files below one folder. It takes
 /// requests of Clients and orders of the manager, from any thread, and knows no socket. Orders do their disk work on
-/// the caller's thread.
+/// the store's own threads.
 /// </summary>
 internal sealed partial class FileStore : IDisposable
 {
     private readonly FileStoreOptions _options;
     private readonly RootFolder _root;
     private readonly StateFolder _state;
+    private readonly BranchRecords _records;
+    private readonly DiskThreads _disk;
     private readonly FileLockTable _locks;
     private readonly RedoApplier _applier;
     private readonly MemoryBudget _budget;
@@ -23,26 +26,34 @@ internal sealed partial class FileStore : IDisposable
     private readonly Lock _gate = new();
     private readonly Dictionary<AtomicActionId, StoreAction> _actions = [];
     private readonly Dictionary<BranchKey, KeptOutcome> _outcomes = [];
-    private bool _isNew;
-    private int _failed;
+    private readonly IncarnationFile? _last;
+    private IncarnationFile? _current;
+    private int _failed, _disposed;
 
     private FileStore(FileStoreOptions options, RootFolder root, StateFolder state)
     {
         _options = options;
         _root = root;
         _state = state;
+        _last = IncarnationFile.Read(state, options.StateFolder);
+        _records = new BranchRecords(state, options, _last, () => _actions.Count <= 1, Fail);
+        _disk = new DiskThreads(options.DiskThreads);
         WaitLimit limit = new(options.WaitLimitMs, options.WaitJitterPercent, options.Random);
         _locks = new FileLockTable(root, options.Time, limit, options.LockedFiles);
-        _applier = new RedoApplier(root, _locks, options.NewName, options.Fault);
+        _applier = new RedoApplier(root, _locks, options.NewName, _disk, options.Fault);
         _budget = new MemoryBudget(options.StoreOctetsMax);
         _newFolders = new NewFolders(root);
     }
 
     /// <summary>Which start of this Server this is (SEM-7).</summary>
-    internal long Incarnation { get; private set; }
+    internal long Incarnation => (_last?.Number ?? 0) + 1;
 
-    /// <summary>Forces so far: of single files, and of the state folder.</summary>
-    internal (long Files, long Folders) Forces => (_state.FileForces + _applier.FileForces, _state.Names.Count);
+    /// <summary>Forces so far: of single files, of the state folder, and of the journal.</summary>
+    internal (long Files, long Folders, long Journal) Forces =>
+        (_state.FileForces + _applier.FileForces, _state.Names.Count, _records.JournalForces);
+
+    /// <summary>True if a start would find an image, or an outcome in the journal.</summary>
+    internal bool HasRecords => !_records.IsEmpty;
 
     /// <summary>Files that are locked or waited for.</summary>
     internal int LockedFiles => _locks.Count;
@@ -53,6 +64,14 @@ internal sealed partial class FileStore : IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
+        if (Interlocked.Exchange(ref _disposed, 1) != 0)
+        {
+            return;
+        }
+
+        _disk.Dispose();
+        _records.Dispose();
+        Try(NoteCleanStop);
         _locks.Dispose();
         _state.Dispose();
         _root.Dispose();

@@ -27,6 +27,9 @@ internal sealed class FileStoreOptions
     /// <summary>Files that all actions together may have locked.</summary>
     internal LockedFilesLimit LockedFiles { get; init; } = LockedFilesLimit.OfThisProcess();
 
+    /// <summary>How many threads do the disk work of orders.</summary>
+    internal int DiskThreads { get; init; } = 8;
+
     /// <summary>How new files get their names.</summary>
     internal NewName NewName { get; init; } = new();
 

@@ -5,27 +5,34 @@ using Microsoft.Win32.SafeHandles;
 namespace Ccr.Resources.Files.Store;
 
 /// <summary>
-/// A file as an action has changed it, in memory until it is prepared. What the file held before is kept only where
-/// some of it stays: of all else its size and hash.
+/// A file as an action has changed it, in memory until it is prepared. It holds only the sectors that were written, and
+/// checksums of what they were. A replacement or a deletion has the checksums of the whole file.
 /// </summary>
 internal sealed class FileUpdate
 {
-    private byte[] _octets = [];
+    private const int Sector = BaseSectors.SectorOctets;
+
+    private ChangedRanges _ranges = new();
     private int _length;
-    private FileBase? _seen;
+
+    /// <summary>The checksums of the whole base, once none of it stays. Null before.</summary>
+    private byte[]? _replacedSums;
 
     private FileUpdate(FilePath path, bool exists, int length)
     {
         Path = path;
-        Exists = exists;
-        _length = length;
+        Existed = Exists = exists;
+        BaseSize = _length = length;
     }
 
     /// <summary>The file.</summary>
     internal FilePath Path { get; }
 
-    /// <summary>What the file was when the action first changed it.</summary>
-    internal FileBase Seen => _seen ?? throw new InvalidOperationException($"'{Path}' was not changed.");
+    /// <summary>Whether there was a file when the action first changed it.</summary>
+    internal bool Existed { get; }
+
+    /// <summary>Its size at that time.</summary>
+    internal int BaseSize { get; }
 
     /// <summary>False once the action has deleted it, or while it has not created it.</summary>
     internal bool Exists { get; private set; }
@@ -40,10 +47,12 @@ internal sealed class FileUpdate
     internal bool IsCut { get; private set; }
 
     /// <summary>Octets of memory that it takes.</summary>
-    internal int Held => _octets.Length;
+    internal int Held => _ranges.Octets + (_replacedSums is null ? 0 : SumOctets);
 
-    /// <summary>The content now.</summary>
-    internal ReadOnlyMemory<byte> Content => _octets.AsMemory(0, _length);
+    private int SumOctets => BaseSize / Sector * sizeof(uint);
+
+    /// <summary>How much of the file on the disk is a part of the content.</summary>
+    private int Kept => _replacedSums is null ? BaseSize : 0;
 
     /// <summary>A locked file that is about to be changed; nothing of it is read yet.</summary>
     internal static FileUpdate Of(FilePath path, SafeFileHandle? file)
@@ -77,8 +86,9 @@ internal sealed class FileUpdate
     }
 
     /// <summary>Memory that it would take after a change that leads to this length.</summary>
-    internal long HeldAfter(FileOperation operation, long length) =>
-        operation is WriteFile or AppendFile ? RoomFor(length) : length;
+    internal long HeldAfter(FilesRequest request, long length) => request.Operation is WriteFile or AppendFile
+        ? Held + GapsOf(request).Sum(gap => gap.To - gap.From)
+        : length + SumOctets;
 
     /// <summary>
     /// Serves a request, and takes the memory for all that follow it in the same change. When it is refused, or fails,
@@ -92,20 +102,18 @@ internal sealed class FileUpdate
         switch (request.Operation)
         {
             case WriteFile write:
-                Put((int)write.Offset, write.Content.Span, length, file);
+                Put(request, (int)write.Offset, write.Content.Span, file);
                 break;
             case AppendFile append:
-                Put(_length, append.Content.Span, length, file);
+                Put(request, _length, append.Content.Span, file);
                 break;
             case ReplaceFile replace:
-                byte[] whole = new byte[length];
-                replace.Content.CopyTo(whole);
-                _seen ??= FileBase.Of(file);
-                (_octets, _length, Exists) = (whole, replace.Content.Length, true);
+                Replace(replace.Content.Span, (int)length, file);
+                Exists = true;
                 break;
             case DeleteFile:
-                _seen ??= FileBase.Of(file);
-                (_octets, _length, Exists) = ([], 0, false);
+                Replace([], 0, file);
+                Exists = false;
                 break;
             default:
                 throw new StoreRefusedException(
@@ -115,6 +123,35 @@ internal sealed class FileUpdate
 
         Counted = length;
         IsCut = request.Following > 0;
+    }
+
+    /// <summary>Reads the content as the action sees it.</summary>
+    internal byte[] Read(long offset, int wanted, SafeFileHandle? file)
+    {
+        int from = (int)Math.Min(offset, _length);
+        byte[] octets = new byte[Math.Min(wanted, _length - from)];
+        ReadKept(from, octets, file);
+        _ranges.Read(from, octets);
+        return octets;
+    }
+
+    /// <summary>What a commit writes, with the checksums of the base as the action first saw them.</summary>
+    internal IEnumerable<RedoRange> Ranges()
+    {
+        if (_replacedSums is not null)
+        {
+            ReadOnlyMemory<byte> whole = _ranges.All is [ChangedRange only]
+                ? only.Octets.AsMemory(0, _length)
+                : Read(0, _length, file: null);
+            return [new RedoRange(0, _length, BaseSize, new BaseSectors(_replacedSums, []), whole)];
+        }
+
+        return from range in _ranges.All
+               where range.Offset < _length
+               let length = Math.Min(range.End, _length) - range.Offset
+               select new RedoRange(
+                   range.Offset, length, Math.Clamp(BaseSize - range.Offset, 0, length),
+                   new BaseSectors(range.Sums, []), range.Octets.AsMemory(0, length));
     }
 
     private void NeedFile(long offset)
@@ -137,34 +174,59 @@ internal sealed class FileUpdate
         }
     }
 
-    private void Put(int offset, ReadOnlySpan<byte> content, long room, SafeFileHandle? file)
+    /// <summary>The sectors that a write and its later parts still need in memory, with the gap before it.</summary>
+    private List<(int From, int To)> GapsOf(FilesRequest request)
     {
-        byte[] octets = _octets;
-        if (room > octets.Length)
+        int offset = request.Operation is WriteFile write ? (int)write.Offset : _length;
+        int from = Math.Min(offset, _length);
+        int to = offset + FileLimits.BroughtBy(request.Operation) + (int)(request.Following ?? 0);
+        return _ranges.Gaps(from, to) is []
+            ? []
+            : _ranges.Gaps(from / Sector * Sector, (to + Sector - 1) / Sector * Sector);
+    }
+
+    private void Put(FilesRequest request, int offset, ReadOnlySpan<byte> content, SafeFileHandle? file)
+    {
+        foreach ((int from, int to) in GapsOf(request))
         {
-            octets = new byte[RoomFor(room)];
-            _octets.AsSpan(0, Math.Min(_length, _octets.Length)).CopyTo(octets);
+            byte[] octets = new byte[to - from];
+            _ranges.Add(new ChangedRange(from, octets, BaseSectors.Of(ReadKept(from, octets, file), 0).Sums));
         }
 
-        _seen ??= ReadInto(octets.AsSpan(0, _length), file!);
-        _octets = octets;
-        if (offset > _length)
-        {
-            _octets.AsSpan(_length, offset - _length).Clear();
-        }
-
-        content.CopyTo(_octets.AsSpan(offset));
+        _ranges.Write(offset, content);
         _length = Math.Max(_length, offset + content.Length);
     }
 
-    private static FileBase ReadInto(Span<byte> octets, SafeFileHandle file)
+    /// <summary>Fills the start of a buffer from the disk, and returns that part.</summary>
+    private Span<byte> ReadKept(int offset, Span<byte> buffer, SafeFileHandle? file)
     {
-        int read = Disk.ReadAt(file, 0, octets); // less: another program cuts the file, which Prepare will find out
-        return new FileBase(true, FileStat.Of(file).Inode, octets.Length, ContentHash.Of(octets[..read]));
+        Span<byte> kept = buffer[..Math.Clamp(Kept - offset, 0, buffer.Length)];
+        if (!kept.IsEmpty)
+        {
+            Disk.ReadAt(file!, offset, kept); // less: another program cuts the file, which Prepare will find out
+        }
+
+        return kept;
     }
 
-    /// <summary>First what is asked for, later twice as much: many small appends copy it a few times.</summary>
-    private long RoomFor(long length) => length <= _octets.Length
-        ? _octets.Length
-        : Math.Max(length, Math.Min(FileLimits.FileOctetsMax, _octets.Length * 2L));
+    private void Replace(ReadOnlySpan<byte> content, int room, SafeFileHandle? file)
+    {
+        ChangedRanges whole = new();
+        whole.Add(new ChangedRange(0, new byte[room], []));
+        whole.Write(0, content);
+        _replacedSums ??= SumsOfBase(file);
+        (_ranges, _length) = (whole, content.Length);
+    }
+
+    /// <summary>Sectors that were written before keep their first checksums.</summary>
+    private byte[] SumsOfBase(SafeFileHandle? file)
+    {
+        byte[] sums = Existed ? BaseSectors.Of(file!, 0, BaseSize, 0).Sums : [];
+        foreach (ChangedRange range in _ranges.All.Where(range => range.Offset < BaseSize))
+        {
+            range.Sums.CopyTo(sums, range.Offset / Sector * sizeof(uint));
+        }
+
+        return sums;
+    }
 }

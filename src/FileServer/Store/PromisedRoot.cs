@@ -1,4 +1,5 @@
 using Ccr.Resources.Files.Locks;
+using Ccr.Resources.Files.Records;
 using Ccr.Resources.Files.Redo;
 using Microsoft.Win32.SafeHandles;
 
@@ -8,7 +9,7 @@ namespace Ccr.Resources.Files.Store;
 /// Whether the root is the one that prepared branches promised to update. A node's folder may be moved, copied or
 /// restored as a whole, so that its path says little; one that was given by mistake must not be touched.
 /// </summary>
-internal sealed class PromisedRoot(RootFolder root, StateFolder state, string rootPath, string statePath)
+internal sealed class PromisedRoot(RootFolder root, BranchRecords records, string rootPath, string statePath)
 {
     /// <summary>Why the branches do not belong to this root, as far as one can see; null when they do.</summary>
     /// <param name="wasRoot">The root's path at the last start.</param>
@@ -54,7 +55,7 @@ internal sealed class PromisedRoot(RootFolder root, StateFolder state, string ro
     private string? Misfit(IReadOnlyList<RedoImage> images, string wasRoot)
     {
         bool hasProof = !Directory.Exists(wasRoot);
-        foreach (RedoEntry entry in images.SelectMany(image => state.LoadImage(image.Key)?.Entries ?? []))
+        foreach (RedoEntry entry in images.SelectMany(image => records.LoadImage(image.Key)?.Entries ?? []))
         {
             if (!Fits(entry))
             {

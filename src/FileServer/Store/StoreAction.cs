@@ -28,14 +28,12 @@ internal sealed class StoreBranch(BranchId branch)
 internal sealed class StoreAction(AtomicActionId id)
 {
     private readonly Dictionary<string, FileUpdate> _updates = new(FileName.Comparer);
+    private Task _lastOrder = Task.CompletedTask;
     private int _requests;
     private Refusal? _doomed;
 
-    /// <summary>Guards everything but the disk work of <see cref="Orders"/>.</summary>
+    /// <summary>Guards everything but the disk work of orders.</summary>
     internal Lock Gate { get; } = new();
-
-    /// <summary>Held while an order of the manager is carried out: one at a time, disk work included.</summary>
-    internal Lock Orders { get; } = new();
 
     /// <summary>The action's name.</summary>
     internal AtomicActionId Id { get; } = id;
@@ -67,6 +65,21 @@ internal sealed class StoreAction(AtomicActionId id)
             {
                 return _doomed;
             }
+        }
+    }
+
+    /// <summary>Carries out an order of the manager, after the earlier ones and their disk work.</summary>
+    internal async Task<BranchAnswer> InTurnAsync(Func<Task<BranchAnswer>> order)
+    {
+        TaskCompletionSource done = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        await Interlocked.Exchange(ref _lastOrder, done.Task).ConfigureAwait(true);
+        try
+        {
+            return await order().ConfigureAwait(true);
+        }
+        finally
+        {
+            done.SetResult();
         }
     }
 
@@ -103,7 +116,7 @@ internal sealed class StoreAction(AtomicActionId id)
             FileUpdate update = _updates.GetValueOrDefault(file.Path.Text) ?? FileUpdate.Of(file.Path, file.File);
             long length = update.LengthAfter(request), more = length - update.Counted;
             CheckLimit(more);
-            Change(update, request, update.HeldAfter(request.Operation, length), file, budget);
+            Change(update, request, update.HeldAfter(request, length), file, budget);
             _updates[file.Path.Text] = update;
             Octets += more;
             return new FilesReply(request.Reference, update.Exists, update.Length, default);

@@ -44,7 +44,7 @@ internal static class PromisesCommand
             {
                 using FilePromises promises = await FilePromises.OpenAsync(context.Node(parse), cancellation);
                 return parse.GetValue(id) is { } one
-                    ? End(context, parse, promises, one, parse.GetValue(commit), confirmation)
+                    ? await EndAsync(context, parse, promises, one, parse.GetValue(commit), confirmation)
                     : List(context, parse, promises);
             }
             catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
@@ -76,7 +76,7 @@ internal static class PromisesCommand
         return ExitCodes.Done;
     }
 
-    private static int End(
+    private static async Task<int> EndAsync(
         CommandContext context, ParseResult parse, FilePromises promises, string text, bool commits,
         Confirmation confirmation)
     {
@@ -90,7 +90,7 @@ internal static class PromisesCommand
             + "If the transaction has a different outcome elsewhere, the data becomes inconsistent, and is not "
             + "repaired automatically.",
             text, commits ? "commit" : "rollback");
-        promises.End(promised.Action, commits);
+        await promises.EndAsync(promised.Action, commits);
         context.Terminal.Output.WriteLine(
             $"{promised.Action} is {(commits ? "committed" : "rolled back")} here.");
         return ExitCodes.Done;

@@ -64,7 +64,7 @@ public sealed class BranchTests
 
         Assert.Equal(["a", "b"], CrashScenario.Files(bench.Root).Keys.Order());
         Assert.Equal("old", bench["a"]);
-        Assert.Empty(bench.StateFiles("image-"));
+        Assert.False(bench.Store.HasRecords);
         Assert.Equal(0, bench.Store.LockedFiles);
     }
 
@@ -80,7 +80,7 @@ public sealed class BranchTests
         await bench.Do(writer, "made", new DeleteFile());
         Assert.Equal(BranchAnswer.NoChange, bench.Prepare(writer));
         Assert.Equal(0, bench.Store.LockedFiles);
-        Assert.Empty(bench.StateFiles("image-"));
+        Assert.False(bench.Store.HasRecords);
     }
 
     [Fact]
@@ -100,11 +100,11 @@ public sealed class BranchTests
         AtomicActionId action = bench.Begin();
         await bench.Replace(action, "a", "1");
         await bench.Replace(action, "b", "2");
-        (long files, long folders) = bench.Store.Forces;
+        (long files, long folders, long journal) = bench.Store.Forces;
         bench.Prepare(action);
-        Assert.Equal((files + 1, folders + 1), bench.Store.Forces);
+        Assert.Equal((files, folders, journal + 1), bench.Store.Forces);
         bench.Commit(action);
-        Assert.Equal((files + 3, folders + 2), bench.Store.Forces);
+        Assert.Equal((files + 2, folders, journal + 2), bench.Store.Forces);
     }
 
     [Fact]
@@ -251,7 +251,7 @@ public sealed class BranchTests
             Assert.Equal(BranchAnswer.Committed, bench.Commit(action));
         })));
         Assert.All(Enumerable.Range(0, 16), i => Assert.Equal($"content {i}", bench[$"f{i}"]));
-        Assert.True(bench.Store.Forces.Folders <= 33, $"{bench.Store.Forces.Folders} forces of the state folder");
+        Assert.InRange(bench.Store.Forces.Journal, 2, 32);
     }
 
     private static async Task<Workbench> Open()

@@ -65,8 +65,7 @@ public sealed class CommitNeedsTests
         using Workbench bench = new();
         string shut = Directory.CreateDirectory(Path.Combine(bench.Root, "shut")).FullName;
         File.WriteAllText(Path.Combine(shut, "a"), "old");
-        await bench.OpenAsync();
-        File.SetUnixFileMode(bench.State, ForAll);
+        await OpenAsAnotherUserAsync(bench);
         File.SetUnixFileMode(shut, NobodyWrites);
         foreach ((string path, FileOperation operation) in new (string, FileOperation)[]
         {
@@ -76,7 +75,7 @@ public sealed class CommitNeedsTests
         {
             AtomicActionId action = bench.Begin();
             await bench.Do(action, path, operation);
-            BranchAnswer vote = AnotherUser.Do(() => bench.Prepare(action));
+            BranchAnswer vote = bench.Prepare(action);
             Assert.Equal((AnswerKind.Refused, RefusalCode.Resource), (vote.Kind, vote.Refusal?.Code));
         }
 
@@ -90,13 +89,12 @@ public sealed class CommitNeedsTests
     public async Task A_file_of_somebody_else_in_a_sticky_folder_is_not_promised_to_go()
     {
         using Workbench bench = new() { ["a"] = "old" };
-        await bench.OpenAsync();
-        File.SetUnixFileMode(bench.State, ForAll);
+        await OpenAsAnotherUserAsync(bench);
         File.SetUnixFileMode(bench.Root, ForAll | UnixFileMode.StickyBit);
         AtomicActionId action = bench.Begin();
         await bench.Do(action, "a", new DeleteFile());
 
-        AnswerKind vote = AnotherUser.Do(() => bench.Prepare(action)).Kind;
+        AnswerKind vote = bench.Prepare(action).Kind;
         Assert.Equal(AnswerKind.Refused, vote);
     }
 
@@ -123,6 +121,14 @@ public sealed class CommitNeedsTests
         Assert.Equal("2", bench["shared/y"]);
         Assert.Equal(["shared", "there"], Directory.GetDirectories(bench.Root, "*", SearchOption.AllDirectories)
             .Select(path => Path.GetRelativePath(bench.Root, path)).Order());
+    }
+
+    /// <summary>The store's threads inherit the user of the thread that starts them.</summary>
+    private static async Task OpenAsAnotherUserAsync(Workbench bench)
+    {
+        (await new Workbench().OpenAsync()).Dispose(); // loads assemblies that the other user may be unable to read
+        File.SetUnixFileMode(Path.GetDirectoryName(bench.State)!, ForAll);
+        await AnotherUser.Do(() => bench.OpenAsync());
     }
 
     private static bool Run(string program, params string[] args)

@@ -21,7 +21,6 @@ public sealed class CutCallTests
     {
         await using ManagerFixture manager = await ManagerFixture.StartAsync("tokyo");
         using Workbench bench = await new Workbench().OpenAsync();
-        using DiskThreads disk = new(1);
         Requests requests = new();
         await using FrameListener listener = FrameListener.Start("tcp:127.0.0.1:0", requests);
         CcrServerOptions options = new()
@@ -32,7 +31,7 @@ public sealed class CutCallTests
             ManagerSocket = manager.Layout.ManagerSocket,
             Addresses = [listener.Address, "unused:files.sock"], // by this name, CcrFiles knows a file Server
         };
-        await using CcrServer server = CcrServer.Start(options, new FileBranches(bench.Store, disk));
+        await using CcrServer server = CcrServer.Start(options, new FileBranches(bench.Store));
         await server.Registered.WaitAsync(WaitLimit);
         await using CcrClient client = await CcrClient.ConnectAsync(manager.Layout.ManagerSocket);
         await using CcrFiles files = new();

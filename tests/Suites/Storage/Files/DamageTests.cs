@@ -1,5 +1,6 @@
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
+using Ccr.Resources.Files.Records;
 using Ccr.Resources.Files.Redo;
 using Ccr.Resources.Files.Store;
 using Ccr.Resources.Files.Tests.Support;
@@ -136,7 +137,7 @@ public sealed class DamageTests
     public async Task An_image_damaged_on_the_disk_is_a_hazard_and_applies_nothing(int at)
     {
         using Workbench bench = await Open();
-        AtomicActionId action = await PrepareBoth(bench);
+        AtomicActionId action = await PrepareBoth(bench, new string('a', Journal.ValueOctetsMax));
         bench.Store.Dispose();
         string image = Path.Combine(bench.State, Assert.Single(bench.StateFiles("image-")));
         byte[] octets = File.ReadAllBytes(image);
@@ -161,7 +162,7 @@ public sealed class DamageTests
         Assert.Equal((RefusalCode.Resource, "the disk said no"), (refusal.Code, refusal.Text));
         bench.Fault = _ => { };
 
-        Assert.Empty(bench.StateFiles("image-"));
+        Assert.False(bench.Store.HasRecords);
         AtomicActionId next = await PrepareBoth(bench);
         Assert.Equal(BranchAnswer.Committed, bench.Commit(next));
         Assert.Empty(bench.Failures);
@@ -273,10 +274,10 @@ public sealed class DamageTests
         }
     }
 
-    private static async Task<AtomicActionId> PrepareBoth(Workbench bench)
+    private static async Task<AtomicActionId> PrepareBoth(Workbench bench, string newA = "new a")
     {
         AtomicActionId action = bench.Begin();
-        await bench.Replace(action, "a", "new a");
+        await bench.Replace(action, "a", newA);
         await bench.Replace(action, "b", "new b");
         Assert.Equal(AnswerKind.Ready, bench.Prepare(action).Kind);
         return action;

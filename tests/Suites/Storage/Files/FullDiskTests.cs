@@ -52,76 +52,57 @@ public sealed class FullDiskTests
         Assert.Equal((900_000, 900_000), (bench["grows"].Length, bench["made"].Length));
     }
 
-    /// <summary>Eight MiB of ext4 in a file, mounted.</summary>
-    private sealed class SmallDisk : IDisposable
+    [Fact]
+    public async Task A_full_disk_ends_all_prepared_branches_and_the_journal_is_used_again_after_it()
     {
-        private const int Octets = 8 << 20;
-        private readonly string _image;
+        using SmallDisk disk = SmallDisk.Mount();
+        using Workbench bench = new(disk.Folder);
+        string[] names = [.. Enumerable.Range(0, 40).Select(i => $"f{i}")];
+        Array.ForEach(names, name => bench[name] = new string('o', 30_000));
+        await bench.OpenAsync();
+        List<AtomicActionId> prepared = [];
+        disk.Fill();
 
-        private SmallDisk(string image, string folder)
+        foreach (string name in names)
         {
-            _image = image;
-            Folder = folder;
-        }
-
-        internal string Folder { get; }
-
-        internal bool IsMounted { get; private set; }
-
-        internal static SmallDisk Mount()
-        {
-            SmallDisk disk = new(Path.GetTempFileName(), Directory.CreateTempSubdirectory("ccr-disk-").FullName);
-            using (FileStream image = new(disk._image, FileMode.Open))
+            AtomicActionId action = bench.Begin();
+            await bench.Replace(action, name, new string('n', 30_000));
+            if (bench.Prepare(action).Refusal is { } refusal)
             {
-                image.SetLength(Octets);
+                Assert.Contains("space", refusal.Text, StringComparison.OrdinalIgnoreCase);
+                break;
             }
 
-            disk.IsMounted = Run("mkfs.ext4", "-q", "-F", disk._image)
-                && Run("mount", "-o", "loop", disk._image, disk.Folder);
-            if (disk.IsMounted)
-            {
-                return disk;
-            }
-
-            disk.Dispose();
-            throw new MissingPrerequisiteException("a loop device", "sudo modprobe loop");
+            prepared.Add(action);
         }
 
-        internal void Fill()
+        Assert.InRange(prepared.Count, 2, names.Length - 1);
+        Assert.Equal(BranchAnswer.RolledBack, bench.Rollback(prepared[0]));
+        Assert.All(prepared[1..], action => Assert.Equal(BranchAnswer.Committed, bench.Commit(action)));
+        Assert.Equal(prepared.Count - 1, names.Count(name => bench[name][^1] == 'n'));
+        int committed = 0;
+        while (await ReplaceAsync(bench, ++committed) is null)
         {
-            using FileStream rest = File.Create(Path.Combine(Folder, "rest"), bufferSize: 0);
-            byte[] block = new byte[4_096];
-            Action untilFull = () =>
-            {
-                while (rest.Length < Octets)
-                {
-                    rest.Write(block);
-                }
-            };
-            Assert.Throws<IOException>(untilFull);
+            Assert.InRange(committed, 0, 100);
         }
 
-        public void Dispose()
-        {
-            if (IsMounted)
+        File.Delete(Path.Combine(disk.Folder, "rest"));
+        await Until.TrueAsync(
+            async () =>
             {
-                Run("umount", Folder);
-            }
+                long folders = bench.Store.Forces.Folders;
+                return await ReplaceAsync(bench, ++committed) is null && bench.Store.Forces.Folders == folders;
+            },
+            "an image goes to the journal again");
+        Assert.Empty(bench.Failures);
+    }
 
-            Directory.Delete(Folder);
-            File.Delete(_image);
-        }
-
-        private static bool Run(string program, params string[] args)
-        {
-            try
-            {
-                return new TestCommand([program, .. args]).Run(expected: null).ExitCode == 0;
-            }
-            catch (System.ComponentModel.Win32Exception)
-            {
-                return false;
-            }
-        }
+    private static async Task<Refusal?> ReplaceAsync(Workbench bench, int number)
+    {
+        AtomicActionId action = bench.Begin();
+        await bench.Replace(action, "f0", $"{number}".PadRight(30_000));
+        Refusal? refusal = bench.Prepare(action).Refusal;
+        Assert.True(refusal is not null || bench.Commit(action) == BranchAnswer.Committed);
+        return refusal;
     }
 }

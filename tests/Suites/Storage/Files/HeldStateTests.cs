@@ -1,4 +1,4 @@
-using Ccr.Resources.Files.Redo;
+using Ccr.Resources.Files.Records;
 
 namespace Ccr.Resources.Files.Tests;
 

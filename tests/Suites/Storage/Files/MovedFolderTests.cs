@@ -97,7 +97,7 @@ public sealed class MovedFolderTests : IDisposable
 
     private void Move(bool originalStays, bool older)
     {
-        foreach (string part in new[] { "root", "state" })
+        foreach (string part in new[] { "root", "state", "state/journal" })
         {
             Directory.CreateDirectory(Path.Combine(New, part));
             foreach (string file in Directory.GetFiles(Path.Combine(Old, part)))

@@ -1,5 +1,6 @@
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Files.Store;
+using Ccr.Resources.Files.Tests.Support;
 using Microsoft.Win32.SafeHandles;
 using static Ccr.Resources.Files.Tests.Support.Workbench;
 

@@ -35,7 +35,7 @@ internal sealed partial class ModelRun(int seed, Dictionary<string, int> seen) :
             }
 
             Assert.Equal((0, 0), (_bench.Store.LockedFiles, _bench.Store.OctetsHeld));
-            Assert.Empty(_bench.StateFiles("image-"));
+            Assert.False(_bench.Store.HasRecords);
         }
         catch (Exception failure)
         {

@@ -11,9 +11,10 @@ internal static class ChildProgram
     {
         switch (args)
         {
-            case ["crash", string root, string state, string point, string nth, string onePhase]:
+            case ["crash", string root, string state, string point, string nth, string onePhase, string isLarge]:
                 await CrashScenario.RunAndDieAsync(
-                    root, state, Enum.Parse<Store.FaultPoint>(point), int.Parse(nth), bool.Parse(onePhase));
+                    root, state, Enum.Parse<Store.FaultPoint>(point), int.Parse(nth), bool.Parse(onePhase),
+                    bool.Parse(isLarge));
                 return 0;
             case ["cut", string root, string state]:
                 await MemoryScenario.CutAsync(root, state);

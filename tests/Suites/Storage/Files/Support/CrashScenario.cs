@@ -7,8 +7,8 @@ using Ccr.Resources.Files.Store;
 namespace Ccr.Resources.Files.Tests.Support;
 
 /// <summary>
-/// One branch that writes two files, creates one in a new folder and deletes one, in a process that kills itself at a
-/// named point.
+/// One branch that replaces two files, writes two ranges of another, creates one in a new folder and deletes one, in a
+/// process that kills itself at a named point. A large branch has an image file, and a small one uses the journal.
 /// </summary>
 internal static class CrashScenario
 {
@@ -20,14 +20,16 @@ internal static class CrashScenario
     {
         ["longer.txt"] = Fill('a', 3_000),
         ["shorter.txt"] = Fill('b', 9_000),
+        ["ranges.txt"] = Fill('d', 10_100),
         ["gone.txt"] = "to be deleted",
         ["other.txt"] = "nobody touches me",
     };
 
     /// <summary>The files after a commitment.</summary>
-    internal static IReadOnlyDictionary<string, string> After { get; } = new Dictionary<string, string>
+    internal static IReadOnlyDictionary<string, string> After(bool isLarge) => new Dictionary<string, string>
     {
-        ["longer.txt"] = Fill('A', 20_000),
+        ["longer.txt"] = Fill('A', isLarge ? 100_000 : 20_000),
+        ["ranges.txt"] = Before["ranges.txt"].Remove(1_000, 100).Insert(1_000, Fill('D', 100)) + Fill('E', 9_000),
         ["shorter.txt"] = Fill('B', 700),
         ["new/folder/made.txt"] = Fill('C', 5_000),
         ["other.txt"] = "nobody touches me",
@@ -46,7 +48,8 @@ internal static class CrashScenario
         Directory.GetFiles(root, "*", SearchOption.AllDirectories)
             .ToDictionary(path => Path.GetRelativePath(root, path).Replace('\\', '/'), File.ReadAllText);
 
-    internal static async Task RunAndDieAsync(string root, string state, FaultPoint at, int nth, bool onePhase)
+    internal static async Task RunAndDieAsync(
+        string root, string state, FaultPoint at, int nth, bool onePhase, bool isLarge)
     {
         int passed = 0;
         using FileStore store = await FileStore.OpenAsync(new FileStoreOptions
@@ -62,7 +65,7 @@ internal static class CrashScenario
             },
         });
         store.Begin(Action, Workbench.Branch());
-        await WorkAsync(store);
+        await WorkAsync(store, isLarge);
         if (onePhase)
         {
             store.CommitOnePhase(Action, Workbench.Branch(), Workbench.Manager);
@@ -74,13 +77,15 @@ internal static class CrashScenario
         store.Commit(Action, Workbench.Branch(), Workbench.Manager);
     }
 
-    internal static async Task WorkAsync(FileStore store)
+    internal static async Task WorkAsync(FileStore store, bool isLarge)
     {
-        foreach ((string path, string content) in After.Where(file => file.Key != "other.txt"))
+        foreach ((string path, string text) in After(isLarge).Where(one => one.Key is not ("other.txt" or "ranges.txt")))
         {
-            await AskAsync(store, path, new ReplaceFile(Encoding.UTF8.GetBytes(content)));
+            await AskAsync(store, path, new ReplaceFile(Encoding.UTF8.GetBytes(text)));
         }
 
+        await AskAsync(store, "ranges.txt", new WriteFile(1_000, Encoding.UTF8.GetBytes(Fill('D', 100))));
+        await AskAsync(store, "ranges.txt", new AppendFile(Encoding.UTF8.GetBytes(Fill('E', 9_000))));
         await AskAsync(store, "gone.txt", new DeleteFile());
     }
 
