@@ -13,9 +13,12 @@ internal sealed class FilePromises : IDisposable
 {
     private readonly FileStore _store;
     private readonly IDisposable _claim;
+    private readonly string _state;
+    private readonly List<string> _failures;
 
-    private FilePromises(FileStore store, IDisposable claim)
+    private FilePromises(FileStore store, IDisposable claim, string state, List<string> failures)
     {
+        (_state, _failures) = (state, failures);
         _store = store;
         _claim = claim;
     }
@@ -31,22 +34,26 @@ internal sealed class FilePromises : IDisposable
         IDisposable claim = layout.Claim("files");
         try
         {
+            List<string> failures = [];
             FileStoreOptions options = new()
             {
                 Root = layout.FilesDirectory,
                 StateFolder = layout.FilesStateDirectory,
+                Failed = failures.Add,
             };
-            return new FilePromises(await FileStore.OpenAsync(options, cancellationToken).ConfigureAwait(false), claim);
+            FileStore store = await FileStore.OpenAsync(options, cancellationToken).ConfigureAwait(false);
+            return new FilePromises(store, claim, options.StateFolder, failures);
         }
         catch
         {
+            GiveToOwner(layout.FilesStateDirectory);
             claim.Dispose();
             throw;
         }
     }
 
     /// <summary>Commits or rolls back what was promised for an action; false when nothing was.</summary>
-    /// <exception cref="IOException">It could not be done; the message says why, and the promise stands.</exception>
+    /// <exception cref="IOException">It could not be done, or only in part; the message says why.</exception>
     public async Task<bool> EndAsync(AtomicActionId action, bool commits)
     {
         FoundBranch[] promised = [.. All.Where(one => one.Action.Equals(action))];
@@ -55,9 +62,9 @@ internal sealed class FilePromises : IDisposable
             BranchAnswer answer = await (commits
                 ? _store.CommitAsync(branch.Action, branch.Branch, branch.Promised)
                 : _store.RollbackAsync(branch.Action, branch.Branch, branch.Promised)).ConfigureAwait(false);
-            if (answer.Refusal is { } refusal)
+            if (answer.Kind != AnswerKind.Done || answer.Outcome is DoneOutcome.Mix or DoneOutcome.Hazard)
             {
-                throw new IOException(refusal.Text);
+                throw new IOException(answer.Refusal?.Text ?? _failures.FirstOrDefault() ?? answer.Text);
             }
         }
 
@@ -68,6 +75,21 @@ internal sealed class FilePromises : IDisposable
     public void Dispose()
     {
         _store.Dispose();
+        GiveToOwner(_state);
         _claim.Dispose();
+    }
+
+    /// <summary>The Server could not open what root has created.</summary>
+    private static void GiveToOwner(string state)
+    {
+        EnumerationOptions below = new()
+        {
+            RecurseSubdirectories = true,
+            AttributesToSkip = FileAttributes.ReparsePoint,
+        };
+        foreach (string path in Directory.Exists(state) ? Directory.GetFileSystemEntries(state, "*", below) : [])
+        {
+            FileOwner.TakeFromFolder(path);
+        }
     }
 }
