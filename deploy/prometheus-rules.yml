@@ -1,4 +1,4 @@
-# Alert rules for Ccr (docs/MONITORING.md). The manager decides what is a problem, and how severe it is.
+# Alert rules for Ccr (docs/operations/MONITORING.md). The manager decides what is a problem, and how severe it is.
 # So an alert agrees with 'ccrctl check', which prints its cause and the first command to run.
 # A problem that turns critical with its age has no 'for', because the change of severity would restart that wait.
 # runbook_url needs the external label ccr_docs: the URL at which you serve the directory docs.
@@ -32,8 +32,9 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.ccr_node }}: No replica is left, so nobody recovers its transactions."
-          runbook: TROUBLESHOOTING.md#application-down
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#application-down{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#application-down
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#application-down{{ end }}"
 
       - alert: CcrNodeDown
         expr: up{job=~"ccr.*"} == 0
@@ -41,8 +42,9 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }}: The node cannot be scraped."
-          runbook: TROUBLESHOOTING.md#node-down
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#node-down{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#node-down
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#node-down{{ end }}"
 
       # A manager with databases is left out: it sees their failed transactions, but not most of the commits.
       # So is an application that tells failures from the rollbacks that it asked for. The floor is three in 5 minutes.
@@ -59,8 +61,9 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }}: Most transactions are rolled back."
-          runbook: TROUBLESHOOTING.md#many-rollbacks
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#many-rollbacks{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#many-rollbacks
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#many-rollbacks{{ end }}"
 
       # Its severity can change with each commit, which must not restart the wait.
       - alert: CcrTransactionsFailing
@@ -72,48 +75,54 @@ groups:
             {{ $labels.ccr_node }}: Transactions are failing.
             {{- range printf "ccr:subjects{job=%q,namespace=%q,ccr_node=%q,ccr_kind=%q}" $labels.job $labels.namespace
             $labels.ccr_node $labels.ccr_kind | query }} Most often at {{ .Labels.ccr_subject }}.{{ end }}
-          runbook: TROUBLESHOOTING.md#transactions-failing
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#transactions-failing{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#transactions-failing
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#transactions-failing{{ end }}"
 
       - alert: CcrBlocker
         expr: ccr:problems{ccr_kind="blocker"} > 0
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: A transaction keeps a lock that others fail on."
-          runbook: TROUBLESHOOTING.md#blocker
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#blocker{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#blocker
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#blocker{{ end }}"
 
       - alert: CcrInDoubt
         expr: ccr:problems{ccr_kind="in-doubt"} > 0
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: A transaction is in doubt, and holds its locks."
-          runbook: TROUBLESHOOTING.md#in-doubt
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#in-doubt{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#in-doubt
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#in-doubt{{ end }}"
 
       - alert: CcrUnconfirmed
         expr: ccr:problems{ccr_kind="unconfirmed"} > 0
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: A decided transaction is not confirmed by all its branches."
-          runbook: TROUBLESHOOTING.md#unconfirmed
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#unconfirmed{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#unconfirmed
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#unconfirmed{{ end }}"
 
       - alert: CcrHeuristicDamage
         expr: ccr:problems{ccr_kind="heuristic-damage"} > 0
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: A transaction has heuristic damage."
-          runbook: TROUBLESHOOTING.md#heuristic-damage
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#heuristic-damage{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#heuristic-damage
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#heuristic-damage{{ end }}"
 
       - alert: CcrQuarantined
         expr: ccr:problems{ccr_kind="quarantined"} > 0
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: A transaction is quarantined."
-          runbook: TROUBLESHOOTING.md#quarantined
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#quarantined{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#quarantined
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#quarantined{{ end }}"
 
       - alert: CcrPreparedBranches
         expr: |
@@ -125,8 +134,9 @@ groups:
             {{ $labels.ccr_node }}: A branch stays prepared in a database.
             {{- range printf "ccr:subjects{job=%q,namespace=%q,ccr_node=%q,ccr_kind=%q}" $labels.job $labels.namespace
             $labels.ccr_node $labels.ccr_kind | query }} Database: {{ .Labels.ccr_subject }}.{{ end }}
-          runbook: TROUBLESHOOTING.md#prepared-branches
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#prepared-branches{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#prepared-branches
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#prepared-branches{{ end }}"
 
       - alert: CcrOrphanedBranches
         expr: ccr:problems{ccr_kind="orphaned-branches"} > 0
@@ -136,8 +146,9 @@ groups:
             {{ $labels.ccr_node }}: A database has prepared branches of another log.
             {{- range printf "ccr:subjects{job=%q,namespace=%q,ccr_node=%q,ccr_kind=%q}" $labels.job $labels.namespace
             $labels.ccr_node $labels.ccr_kind | query }} Database: {{ .Labels.ccr_subject }}.{{ end }}
-          runbook: TROUBLESHOOTING.md#orphaned-branches
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#orphaned-branches{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#orphaned-branches
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#orphaned-branches{{ end }}"
 
       - alert: CcrForeignBranches
         expr: ccr:problems{ccr_kind="foreign-branches"} > 0
@@ -147,8 +158,9 @@ groups:
             {{ $labels.ccr_node }}: Sessions wait for another program's prepared transaction.
             {{- range printf "ccr:subjects{job=%q,namespace=%q,ccr_node=%q,ccr_kind=%q}" $labels.job $labels.namespace
             $labels.ccr_node $labels.ccr_kind | query }} Database: {{ .Labels.ccr_subject }}.{{ end }}
-          runbook: TROUBLESHOOTING.md#foreign-branches
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#foreign-branches{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#foreign-branches
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#foreign-branches{{ end }}"
 
       - alert: CcrDatabaseUnreachable
         expr: |
@@ -161,8 +173,9 @@ groups:
             {{ $labels.ccr_node }}: A database does not respond.
             {{- range printf "ccr:subjects{job=%q,namespace=%q,ccr_node=%q,ccr_kind=%q}" $labels.job $labels.namespace
             $labels.ccr_node $labels.ccr_kind | query }} Database: {{ .Labels.ccr_subject }}.{{ end }}
-          runbook: TROUBLESHOOTING.md#database-unreachable
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#database-unreachable{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#database-unreachable
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#database-unreachable{{ end }}"
 
       - alert: CcrPeerUnreachable
         expr: ccr:problems{ccr_kind="peer-unreachable"} > 0
@@ -173,8 +186,9 @@ groups:
             {{ $labels.ccr_node }}: A peer does not respond.
             {{- range printf "ccr:subjects{job=%q,namespace=%q,ccr_node=%q,ccr_kind=%q}" $labels.job $labels.namespace
             $labels.ccr_node $labels.ccr_kind | query }} Peer: {{ .Labels.ccr_subject }}.{{ end }}
-          runbook: TROUBLESHOOTING.md#peer-unreachable
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#peer-unreachable{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#peer-unreachable
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#peer-unreachable{{ end }}"
 
       - alert: CcrPortUnreachable
         expr: ccr:problems{ccr_kind="port-unreachable"} > 0
@@ -182,8 +196,9 @@ groups:
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: A port of a peer is closed."
-          runbook: TROUBLESHOOTING.md#port-unreachable
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#port-unreachable{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#port-unreachable
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#port-unreachable{{ end }}"
 
       - alert: CcrCertificateRejected
         expr: ccr:problems{ccr_kind="certificate-rejected"} > 0
@@ -191,8 +206,9 @@ groups:
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: A node does not accept its peer's certificate."
-          runbook: TROUBLESHOOTING.md#certificate-rejected
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#certificate-rejected{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#certificate-rejected
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#certificate-rejected{{ end }}"
 
       - alert: CcrLogSpace
         expr: ccr:problems{ccr_kind="log-space"} > 0
@@ -200,16 +216,18 @@ groups:
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: The transaction log is near its limit."
-          runbook: TROUBLESHOOTING.md#log-space
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#log-space{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#log-space
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#log-space{{ end }}"
 
       - alert: CcrLogFull
         expr: ccr:problems{ccr_kind="log-full"} > 0
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: The transaction log is full."
-          runbook: TROUBLESHOOTING.md#log-full
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#log-full{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#log-full
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#log-full{{ end }}"
 
       - alert: CcrDiskSpace
         expr: ccr:problems{ccr_kind="disk-space"} > 0
@@ -217,24 +235,27 @@ groups:
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: The disk is nearly full."
-          runbook: TROUBLESHOOTING.md#disk-space
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#disk-space{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#disk-space
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#disk-space{{ end }}"
 
       - alert: CcrDiskFull
         expr: ccr:problems{ccr_kind="disk-full"} > 0
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: The disk is full."
-          runbook: TROUBLESHOOTING.md#disk-full
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#disk-full{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#disk-full
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#disk-full{{ end }}"
 
       - alert: CcrCertificateExpiry
         expr: ccr:problems{ccr_kind="certificate-expiry"} > 0
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: A certificate expires soon, or has expired."
-          runbook: TROUBLESHOOTING.md#certificate-expiry
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#certificate-expiry{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#certificate-expiry
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#certificate-expiry{{ end }}"
 
       - alert: CcrArtemisUnprotected
         expr: ccr:problems{ccr_kind="artemis-unprotected"} > 0
@@ -242,8 +263,9 @@ groups:
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: An ARTEMIS group is not protected."
-          runbook: TROUBLESHOOTING.md#artemis-unprotected
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#artemis-unprotected{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#artemis-unprotected
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#artemis-unprotected{{ end }}"
 
       - alert: CcrStoreUnreachable
         expr: ccr:problems{ccr_kind="store-unreachable"} > 0
@@ -251,8 +273,9 @@ groups:
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: The log store does not respond."
-          runbook: TROUBLESHOOTING.md#store-unreachable
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#store-unreachable{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#store-unreachable
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#store-unreachable{{ end }}"
 
       - alert: CcrStoreDegraded
         expr: ccr:problems{ccr_kind="store-degraded"} > 0
@@ -260,8 +283,9 @@ groups:
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: The log store is degraded."
-          runbook: TROUBLESHOOTING.md#store-degraded
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#store-degraded{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#store-degraded
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#store-degraded{{ end }}"
 
       - alert: CcrTakeoverFailed
         expr: ccr:problems{ccr_kind="takeover-failed"} > 0
@@ -269,8 +293,9 @@ groups:
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: The log of a lost process cannot be taken over."
-          runbook: TROUBLESHOOTING.md#takeover-failed
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#takeover-failed{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#takeover-failed
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#takeover-failed{{ end }}"
 
       - alert: CcrServerLost
         expr: ccr:problems{ccr_kind="server-lost"} > 0
@@ -278,8 +303,9 @@ groups:
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: A Server is lost."
-          runbook: TROUBLESHOOTING.md#server-lost
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#server-lost{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#server-lost
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#server-lost{{ end }}"
 
       - alert: CcrDraining
         expr: ccr:problems{ccr_kind="draining"} > 0
@@ -287,32 +313,36 @@ groups:
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: The node has been drained for an hour."
-          runbook: TROUBLESHOOTING.md#draining
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#draining{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#draining
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#draining{{ end }}"
 
       - alert: CcrManagerFailed
         expr: ccr:problems{ccr_kind="manager-failed"} > 0
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: The manager has failed."
-          runbook: TROUBLESHOOTING.md#manager-failed
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#manager-failed{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#manager-failed
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#manager-failed{{ end }}"
 
       - alert: CcrOutboxBacklog
         expr: ccr:problems{ccr_kind="outbox-backlog"} > 0
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: The outbox has messages that are not being sent."
-          runbook: TROUBLESHOOTING.md#outbox-backlog
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#outbox-backlog{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#outbox-backlog
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#outbox-backlog{{ end }}"
 
       - alert: CcrDeadLetters
         expr: ccr:problems{ccr_kind="dead-letters"} > 0
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: The outbox has dead letters."
-          runbook: TROUBLESHOOTING.md#dead-letters
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#dead-letters{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#dead-letters
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#dead-letters{{ end }}"
 
       - alert: CcrMessagesHeld
         expr: ccr:problems{ccr_kind="messages-held"} > 0
@@ -320,8 +350,9 @@ groups:
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: The outbox holds messages after a clone, a restore or a failover."
-          runbook: TROUBLESHOOTING.md#messages-held
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#messages-held{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#messages-held
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#messages-held{{ end }}"
 
       - alert: CcrConsumerWaiting
         expr: ccr:problems{ccr_kind="consumer-waiting"} > 0
@@ -329,32 +360,36 @@ groups:
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: A consumer takes no messages."
-          runbook: TROUBLESHOOTING.md#consumer-waiting
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#consumer-waiting{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#consumer-waiting
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#consumer-waiting{{ end }}"
 
       - alert: CcrMessagesParked
         expr: ccr:problems{ccr_kind="messages-parked"} > 0
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: A consumer's error queue has messages."
-          runbook: TROUBLESHOOTING.md#messages-parked
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#messages-parked{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#messages-parked
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#messages-parked{{ end }}"
 
       - alert: CcrHandlerHung
         expr: ccr:problems{ccr_kind="handler-hung"} > 0
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: A consumer's handler has outlived its transaction."
-          runbook: TROUBLESHOOTING.md#handler-hung
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#handler-hung{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#handler-hung
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#handler-hung{{ end }}"
 
       - alert: CcrStandbyLeftOut
         expr: ccr:problems{ccr_kind="standby-left-out"} > 0
         labels: { severity: "{{ $labels.ccr_severity }}" }
         annotations:
           summary: "{{ $labels.ccr_node }}: Commits do not wait for a standby."
-          runbook: TROUBLESHOOTING.md#standby-left-out
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#standby-left-out{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#standby-left-out
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#standby-left-out{{ end }}"
 
       - alert: CcrCheckFailed
         expr: ccr:problems{ccr_kind="check-failed"} > 0
@@ -362,5 +397,6 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.ccr_node }}: A health check cannot run."
-          runbook: TROUBLESHOOTING.md#check-failed
-          runbook_url: "{{ with $externalLabels.ccr_docs }}{{ . }}/TROUBLESHOOTING.md#check-failed{{ end }}"
+          runbook: operations/TROUBLESHOOTING.md#check-failed
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#check-failed{{ end }}"

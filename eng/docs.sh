@@ -51,8 +51,12 @@ eng/build.sh eng/docs/Libraries.proj -t:Collect -c Release -v q --nologo >&2
 cd "$work/source"
 printf -- '---\nredirect_url: README.html\n---\n' >index.md
 printf '# [Manual](docs/)\n# [API](api/)\n# [Changelog](CHANGELOG.md)\n' >toc.md
-# The navigation has the headings of the index, and the first link of each of its rows.
-sed -nE 's/^## /# /p; s/^\| (\[[^]]*\]\([^)]*\)).*/## \1/p' docs/README.md >docs/toc.md
+# The navigation has the first link of each row of the index. Below a directory it has those of that directory's index.
+rows() { sed -nE "s,^\| (\[[^]]*\])\(([^)]*)\).*,$1 \1($2\2),p" "docs/$2README.md"; }
+rows '#' '' | while read -r row; do
+  echo "$row"
+  [[ ! $row =~ \(([a-z]+/)README\.md\)$ ]] || rows '##' "${BASH_REMATCH[1]}"
+done >docs/toc.md
 "$docfx" "$work/docfx.json" --logLevel warning --warningsAsErrors
 echo "The site is in $work/site. Its search needs a web server: ./ccr docs --serve"
 [ $# = 0 ] || exec "$docfx" serve "$work/site"

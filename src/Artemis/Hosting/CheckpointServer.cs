@@ -5,7 +5,8 @@ namespace Ccr.Artemis;
 
 /// <summary>
 /// Takes and restores the checkpoints of one group. It is a resource manager: each checkpoint commits or rolls back
-/// with a transaction (docs/CHECKPOINT-FORMAT.md). <see cref="GroupHost"/> starts one together with its manager.
+/// with a transaction (docs/internals/CHECKPOINT-FORMAT.md). <see cref="GroupHost"/> starts one together with its
+/// manager.
 /// </summary>
 public sealed class CheckpointServer : IAsyncDisposable
 {

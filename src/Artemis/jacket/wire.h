@@ -1,6 +1,7 @@
 /*
  * What the jacket (in the program) and the checkpoint server say to each other, to the byte.
- * docs/CHECKPOINT-FORMAT.md tells it in prose; src/Artemis/Wire holds the same layouts in C#, and a test compares both.
+ * docs/internals/CHECKPOINT-FORMAT.md tells it in prose; src/Artemis/Wire holds the same layouts in C#, and a test
+ * compares both.
  *
  * Everything is little-endian and naturally aligned; every structure is a multiple of 8 octets long.
  *

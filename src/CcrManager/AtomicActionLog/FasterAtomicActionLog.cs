@@ -11,7 +11,8 @@ using Ccr.Protocol.Names;
 namespace Ccr.AtomicActionLog;
 
 /// <summary>
-/// The atomic-action log on FasterLog, with our own device and our own recovery (docs/adr/0003-log-on-faster.md).
+/// The atomic-action log on FasterLog, with our own device and our own recovery
+/// (docs/internals/adr/0003-log-on-faster.md).
 /// FasterLog lays the entries out and writes pages; what is durable, whole and complete is decided here (SEM-18), and
 /// the log stays under its limit (SEM-19). One caller at a time owns it.
 /// </summary>

@@ -24,7 +24,9 @@ internal enum ErrorKind
     InDoubt,
 }
 
-/// <summary>The table of each engine's errors. docs/TRANSACTIONS.md shows it, and a test compares the two.</summary>
+/// <summary>
+/// The table of each engine's errors. docs/dotnet/TRANSACTIONS.md shows it, and a test compares the two.
+/// </summary>
 internal static class DatabaseErrors
 {
     public const string AnyEngine = "All (SQLSTATE)", PgBouncer = "PgBouncer", MySql = "MariaDB and MySQL";

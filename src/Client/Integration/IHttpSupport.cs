@@ -5,7 +5,7 @@ namespace Ccr.Client.Settings;
 
 /// <summary>
 /// The part of Ccr.Http that CcrRuntime uses, if the program has that package. Neither assembly references the other,
-/// because Ccr.Http needs ASP.NET Core, and CcrRuntime needs a manager and drivers (docs/adr/0020).
+/// because Ccr.Http needs ASP.NET Core, and CcrRuntime needs a manager and drivers (docs/internals/adr/0020).
 /// </summary>
 internal interface IHttpSupport
 {

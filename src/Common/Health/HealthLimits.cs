@@ -2,7 +2,9 @@ using System.Globalization;
 
 namespace Ccr.Client;
 
-/// <summary>The thresholds of problems (docs/TROUBLESHOOTING.md), and the formats of their quantities.</summary>
+/// <summary>
+/// The thresholds of problems (docs/operations/TROUBLESHOOTING.md), and the formats of their quantities.
+/// </summary>
 internal static class HealthLimits
 {
     /// <summary>

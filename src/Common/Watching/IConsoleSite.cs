@@ -4,7 +4,7 @@ namespace Ccr.Client.Watching;
 
 /// <summary>
 /// The console, independent of a web server. AddCcr provides it and Ccr.Http maps it, though neither of the two
-/// references the other (docs/adr/0020).
+/// references the other (docs/internals/adr/0020).
 /// </summary>
 internal interface IConsoleSite
 {

@@ -8,7 +8,7 @@ namespace Ccr.Protocol;
 /// The naming types of CCR for users of <see cref="AsnReader"/> and <see cref="AsnWriter"/>: AE-title, Party-name,
 /// ATOMIC-ACTION-IDENTIFIER and BRANCH-IDENTIFIER (asn1/CCR.asn1). As those classes do, reading throws
 /// <see cref="AsnContentException"/> for octets that are no such value. Our own frames go through
-/// <see cref="Ber.BerReader"/>, which never throws (docs/adr/0002-own-codec-and-asn1-extensions.md).
+/// <see cref="Ber.BerReader"/>, which never throws (docs/internals/adr/0002-own-codec-and-asn1-extensions.md).
 /// </summary>
 internal static class Asn1Extensions
 {

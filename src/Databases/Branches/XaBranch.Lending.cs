@@ -5,7 +5,7 @@ namespace Ccr.Resources.Xa;
 
 /// <content>
 /// A session that is lent to a library, whose statements Ccr does not see. A guard in the server makes its COMMIT fail,
-/// and the transaction's mark shows afterwards whether it has begun another one (docs/adr/0016).
+/// and the transaction's mark shows afterwards whether it has begun another one (docs/internals/adr/0016).
 /// </content>
 internal sealed partial class XaBranch
 {

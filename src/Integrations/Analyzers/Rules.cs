@@ -2,7 +2,7 @@ using Microsoft.CodeAnalysis;
 
 namespace Ccr.Analyzers;
 
-/// <summary>The warnings. Each has a page in docs/analyzers.</summary>
+/// <summary>The warnings. Each has a page in docs/dotnet/analyzers.</summary>
 internal static class Rules
 {
     public static DiagnosticDescriptor OutsideConnection { get; } = Warning(
@@ -29,5 +29,6 @@ internal static class Rules
 
     private static DiagnosticDescriptor Warning(string id, string title, string message) => new(
         id, title, message, "Reliability", DiagnosticSeverity.Warning, isEnabledByDefault: true,
-        $"The page {id}.md has the fix. It is in the package Ccr.Analyzers, and in docs/analyzers of the manual.");
+        $"The page {id}.md has the fix. It is in the package Ccr.Analyzers, and in "
+            + "docs/dotnet/analyzers of the manual.");
 }

@@ -12,7 +12,8 @@ namespace Ccr.EntityFrameworkCore;
 
 /// <summary>
 /// Chooses the connection of one context. The last choice wins, as in EF Core. If that choice names a database of Ccr,
-/// the context gets a joining connection. Otherwise the context keeps the provider's connection (docs/adr/0018).
+/// the context gets a joining connection. Otherwise the context keeps the provider's connection
+/// (docs/internals/adr/0018).
 /// </summary>
 internal sealed class ContextConnection(IServiceProvider context, IDbContextOptions options)
     : DbConnectionInterceptor, IResettableService

@@ -19,7 +19,7 @@ internal enum ResponseKind
 }
 
 /// <summary>
-/// The headers by which a caller distinguishes a service's responses from a gateway's (docs/WIRE.md).
+/// The headers by which a caller distinguishes a service's responses from a gateway's (docs/internals/WIRE.md).
 /// </summary>
 internal static class ResponseMarks
 {

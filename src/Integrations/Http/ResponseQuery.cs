@@ -14,8 +14,8 @@ internal readonly record struct SentResponse(int Status, ResponseKind Kind, int 
 
 /// <summary>
 /// Lets a caller query a service for the response that it has sent, when a gateway removes response headers
-/// (docs/WIRE.md). The query is a GET, so it changes nothing if it reaches the application. Earlier releases reject the
-/// query as unreadable.
+/// (docs/internals/WIRE.md). The query is a GET, so it changes nothing if it reaches the application. Earlier releases
+/// reject the query as unreadable.
 /// </summary>
 internal static class ResponseQuery
 {

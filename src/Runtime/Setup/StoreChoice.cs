@@ -62,7 +62,9 @@ internal sealed record StoreChoice(StoreKind Kind, StoreRule Rule, string Subjec
 
     private string Clause => Printable.Clause(Detail).ReplaceLineEndings(" ");
 
-    /// <summary>The table in docs/REPLICAS.md. It depends only on its arguments, so all replicas agree.</summary>
+    /// <summary>
+    /// The table in docs/operations/REPLICAS.md. It depends only on its arguments, so all replicas agree.
+    /// </summary>
     /// <param name="program">The program's settings.</param>
     /// <param name="answers">Those of its databases, in their order. Null before they were asked.</param>
     /// <param name="isNeeded">A transaction is waiting, so a database without any table will do.</param>

@@ -12,7 +12,7 @@ namespace Ccr.Services.Endpoints;
 /// <param name="Host">The Host header without its port; null if there is none.</param>
 internal sealed record HttpRequest(string Method, string Path, string Query, string? Host);
 
-/// <summary>HTTP/1.1 with one request for each connection, and no request body (docs/adr/0025).</summary>
+/// <summary>HTTP/1.1 with one request for each connection, and no request body (docs/internals/adr/0025).</summary>
 internal static class HttpMessages
 {
     /// <summary>Browsers send the cookies of every other port of the host too.</summary>

@@ -12,7 +12,9 @@ internal sealed record Piece(string Page, int Line, string Language, string SetU
     public string At => $"{Page}:{Line}";
 }
 
-/// <summary>The pages that readers copy from. The records of decisions in docs/adr are not among them.</summary>
+/// <summary>
+/// The pages that readers copy from. The records of decisions in docs/internals/adr are not among them.
+/// </summary>
 internal static class ManualPage
 {
     private const string Fence = "```";
@@ -24,8 +26,9 @@ internal static class ManualPage
     public static IEnumerable<string> All =>
     [
         "README.md", "CONTRIBUTING.md", "deploy/README.md", "deploy/kubernetes/README.md", "tests/README.md",
-        .. Files("docs", SearchOption.TopDirectoryOnly), .. Files("samples", SearchOption.AllDirectories),
-        .. Files("docs/reference", SearchOption.TopDirectoryOnly), .. Files("src", SearchOption.AllDirectories),
+        .. Files("docs").Where(
+            page => Path.GetFileName(Path.GetDirectoryName(page)) is not ("adr" or "analyzers")),
+        .. Files("samples"), .. Files("src"),
     ];
 
     /// <summary>The text of a page.</summary>
@@ -55,7 +58,7 @@ internal static class ManualPage
         }
     }
 
-    private static IEnumerable<string> Files(string folder, SearchOption depth) =>
-        Directory.GetFiles(Path.Combine(Root, folder), "*.md", depth)
+    private static IEnumerable<string> Files(string folder) =>
+        Directory.GetFiles(Path.Combine(Root, folder), "*.md", SearchOption.AllDirectories)
             .Select(f => Path.GetRelativePath(Root, f).Replace('\\', '/')).Order(StringComparer.Ordinal);
 }

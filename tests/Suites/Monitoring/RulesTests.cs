@@ -20,7 +20,7 @@ public sealed class RulesTests
 
     [Fact]
     public void Every_alert_links_its_runbook() => Assert.Equal(
-        Regex.Count(Rules, "- alert: "), Regex.Count(Rules, @"runbook: (\S+)\s+runbook_url: .*/\1\{\{ end"));
+        Regex.Count(Rules, "- alert: "), Regex.Count(Rules, @"runbook: (\S+)\s+runbook_url:\s+.*/\1\{\{ end"));
 
     [Fact]
     public void The_rules_and_the_dashboard_use_only_metrics_that_exist() => Assert.Empty(
@@ -30,7 +30,7 @@ public sealed class RulesTests
     /// <summary>It leaves out the plural names, which are older copies.</summary>
     [Fact]
     public void The_manual_lists_every_metric() => GeneratedTable.Check(
-        "docs/METRICS.md", "metrics", ["Metric", "Meaning"],
+        "docs/reference/METRICS.md", "metrics", ["Metric", "Meaning"],
         Instruments().Where(one => !one.Name.StartsWith("ccr.transactions.", StringComparison.Ordinal))
             .Select(one => new[] { $"`{PrometheusExporter.NameOf(one)}`", one.Description! })
             .DistinctBy(row => row[0]).OrderBy(row => row[0], StringComparer.Ordinal));

@@ -94,8 +94,8 @@ tests:
               { job: a, ccr_node: shop, ccr_kind: database-unreachable, ccr_severity: critical, severity: critical }
             exp_annotations:
               summary: "shop: A database does not respond. Database: stock."
-              runbook: TROUBLESHOOTING.md#database-unreachable
-              runbook_url: https://wiki.example.com/ccr/TROUBLESHOOTING.md#database-unreachable
+              runbook: operations/TROUBLESHOOTING.md#database-unreachable
+              runbook_url: https://wiki.example.com/ccr/operations/TROUBLESHOOTING.md#database-unreachable
   - interval: 1m
     input_series:
       - { series: 'ccr_problems{ccr_node="tokyo",ccr_kind="peer-unreachable",ccr_severity="warning"}', values: 1x5 }
@@ -107,5 +107,6 @@ tests:
           - exp_labels: { ccr_node: tokyo, ccr_kind: peer-unreachable, ccr_severity: warning, severity: warning }
             exp_annotations:
               summary: "tokyo: A peer does not respond. Peer: osaka."
-              runbook: TROUBLESHOOTING.md#peer-unreachable
-              runbook_url: ""
+              runbook: operations/TROUBLESHOOTING.md#peer-unreachable
+              runbook_url:
+                ""

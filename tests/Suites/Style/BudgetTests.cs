@@ -7,8 +7,9 @@ public sealed partial class BudgetTests
 {
     private static readonly string[] PathToProduction =
     [
-        "README.md", "docs/CHOOSING.md", "docs/GETTING-STARTED.md", "docs/CONCEPTS.md", "docs/GUARANTEES.md",
-        "docs/TRANSACTIONS.md", "docs/DATABASES.md", "docs/DBA.md", "docs/PRODUCTION.md",
+        "README.md", "docs/CHOOSING.md", "docs/dotnet/GETTING-STARTED.md", "docs/CONCEPTS.md", "docs/GUARANTEES.md",
+        "docs/dotnet/TRANSACTIONS.md", "docs/dotnet/DATABASES.md", "docs/operations/DBA.md",
+        "docs/operations/PRODUCTION.md",
     ];
 
     [Fact]

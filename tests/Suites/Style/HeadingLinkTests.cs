@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Ccr.Style.Tests;
 
-/// <summary>A link to a heading still finds it after a page was edited, and the index lists every page.</summary>
+/// <summary>A link to a heading still finds it after a page was edited, and an index lists every page.</summary>
 public sealed partial class HeadingLinkTests
 {
     private static IEnumerable<SourceFile> Pages => Repository.Files.Where(f => Path.GetExtension(f.Path) == ".md");
@@ -18,16 +18,20 @@ public sealed partial class HeadingLinkTests
         Assert.Contains("docs/a.md#gone", Assert.Single(MissingHeadings([target, page])), StringComparison.Ordinal);
     }
 
+    /// <summary>The index of a page is the nearest README.md at or above it, other than the page itself.</summary>
     [Fact]
-    public void The_index_lists_every_page()
+    public void An_index_lists_every_page()
     {
-        string index = Pages.Single(f => f.Path == "docs/README.md").Text;
+        SourceFile[] manual = [.. Pages.Where(f => f.IsIn("docs"))];
         Finding.None(
-            from page in Pages
-            let name = Path.GetFileName(page.Path)
-            where page.Path == $"docs/{name}" && name != "README.md"
-            where !index.Contains($"]({name})", StringComparison.Ordinal)
-            select $"docs/README.md: add a link to {name}");
+            from page in manual
+            where page.Path != "docs/README.md"
+            let index = manual.Where(f => f != page && Path.GetFileName(f.Path) == "README.md")
+                .Where(f => page.Path.StartsWith(f.Path[..^"README.md".Length], StringComparison.Ordinal))
+                .MaxBy(f => f.Path.Length)!
+            let link = page.Path[(index.Path.Length - "README.md".Length)..]
+            where !index.Text.Contains($"]({link})", StringComparison.Ordinal)
+            select $"{index.Path}: add a link to {link}");
     }
 
     private static IEnumerable<string> MissingHeadings(IReadOnlyList<SourceFile> pages) =>
@@ -40,7 +44,7 @@ public sealed partial class HeadingLinkTests
         select $"{page.Path}: there is no heading for {path}#{link.Groups["anchor"].Value}";
 
     /// <summary>As GitHub derives them: lower case, without punctuation, and with hyphens for spaces.</summary>
-    private static IEnumerable<string> AnchorsOf(SourceFile page) =>
+    internal static IEnumerable<string> AnchorsOf(SourceFile page) =>
         Heading().Matches(Fence().Replace(page.Text, "")).Select(
             heading => Punctuation().Replace(heading.Groups[1].Value, "").Replace(' ', '-').ToLowerInvariant());
 

@@ -16,7 +16,8 @@ internal static class KnownExceptions
         string[] found = [.. uses];
         string[] listed = [.. file.Lines.Where(line => line.StartsWith($"{within}/", StringComparison.Ordinal))];
 
-        Finding.None(found.Except(listed).Select(use => $"{use}: docs/ARCHITECTURE.md does not allow this use")
+        Finding.None(found.Except(listed)
+            .Select(use => $"{use}: docs/internals/ARCHITECTURE.md does not allow this use")
             .Concat(listed.Except(found).Select(use => $"{use}: this use is gone, so delete it from {file.Path}")));
         Assert.Equal(Lengths[list], file.Lines.Length);
     }

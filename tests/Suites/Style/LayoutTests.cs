@@ -3,7 +3,9 @@ using System.Xml.Linq;
 
 namespace Ccr.Style.Tests;
 
-/// <summary>Arrows between projects and between ASN.1 modules point down only (docs/ARCHITECTURE.md).</summary>
+/// <summary>
+/// Arrows between projects and between ASN.1 modules point down only (docs/internals/ARCHITECTURE.md).
+/// </summary>
 public sealed partial class LayoutTests
 {
     /// <summary>The folders of src. A project references only projects of earlier rows.</summary>

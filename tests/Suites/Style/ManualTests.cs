@@ -12,20 +12,21 @@ public sealed class ManualTests
     [Fact]
     public void The_map_in_ARCHITECTURE_has_every_folder_of_src()
     {
-        string map = Repository.Files.Single(f => f.Path == "docs/ARCHITECTURE.md").Text;
+        string map = Repository.Files.Single(f => f.Path == "docs/internals/ARCHITECTURE.md").Text;
         Finding.None(Repository.Files.Where(f => f.IsIn("src")).Select(FolderOfSrc).Distinct()
             .Where(folder => folder is not null && !map.Contains($"`{folder}`", StringComparison.Ordinal))
-            .Select(folder => $"docs/ARCHITECTURE.md: say what {folder} holds, and what it may use"));
+            .Select(folder => $"docs/internals/ARCHITECTURE.md: say what {folder} holds, and what it may use"));
     }
 
     [Theory]
-    [InlineData("docs/reference", "^(docs/(?!README)[A-Z-]+|deploy/.*README)\\.md$")]
-    [InlineData("docs/adr", "^docs/adr/README\\.md$")]
+    [InlineData("docs/reference", "^(docs/(\\w+/)?(?!README)[A-Z-]+|deploy/.*README)\\.md$")]
+    [InlineData("docs/internals/adr", "^docs/internals/adr/README\\.md$")]
     public void Each_page_has_a_link_from_its_guide_or_index(string directory, string guides)
     {
         SourceFile[] linking = [.. Repository.Files.Where(f => Regex.IsMatch(f.Path, guides))];
         Finding.None(
             from page in Repository.Files.Where(f => f.IsIn(directory)).Except(linking)
+            where page.Path != $"{directory}/README.md"
             where !linking.Any(guide => guide.Text.Contains(
                 $"]({Path.GetRelativePath(Path.GetDirectoryName(guide.Path)!, page.Path)}", StringComparison.Ordinal))
             select $"{page.Path}: no guide links to it");

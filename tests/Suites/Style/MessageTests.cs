@@ -23,7 +23,7 @@ public sealed partial class MessageTests
         "src/Databases/Engines/PostgreSql/PostgreSqlDialect.Deciding.cs",
         "src/Databases/Engines/PostgreSql/PostgreSqlDialect.Refusals.cs",
 
-        // Phrases that released nodes send in place of a code (docs/WIRE.md).
+        // Phrases that released nodes send in place of a code (docs/internals/WIRE.md).
         "src/Artemis/Checkpoints/Server/CheckpointLock.cs",
         "src/Tools/Ccrctl/Commands/DatabaseCommands.cs",
         "src/Common/Watching/FailureReason.cs",

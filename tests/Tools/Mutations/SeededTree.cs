@@ -24,7 +24,8 @@ internal sealed class SeededTree(string repository, string root)
 
     private static readonly string[] Files =
     [
-        "Directory.Build.props", "Directory.Build.targets", "Directory.Packages.props", "global.json", "docs/WIRE.md",
+        "Directory.Build.props", "Directory.Build.targets", "Directory.Packages.props", "global.json",
+        "docs/internals/WIRE.md",
         "tests/Suites/AssemblyInfo.cs",
     ];
 

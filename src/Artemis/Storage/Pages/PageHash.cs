@@ -9,8 +9,8 @@ namespace Ccr.Artemis;
 
 /// <summary>
 /// The 128-bit hash of pages and of segment metadata, computed on every write and every verification
-/// (docs/CHECKPOINT-FORMAT.md specifies it). It detects damage and likely duplicates. It is not cryptographic, so a
-/// match is confirmed by comparing the bytes.
+/// (docs/internals/CHECKPOINT-FORMAT.md specifies it). It detects damage and likely duplicates. It is not
+/// cryptographic, so a match is confirmed by comparing the bytes.
 /// </summary>
 internal static class PageHash
 {

@@ -1,5 +1,5 @@
-/* The kernel's own code in the process, which reads clocks without a system call. docs/CHECKPOINT-FORMAT.md has
- * more. */
+/* The kernel's own code in the process, which reads clocks without a system call. docs/internals/CHECKPOINT-FORMAT.md
+ * has more. */
 #ifndef CCR_JACKET_VDSO_H
 #define CCR_JACKET_VDSO_H
 

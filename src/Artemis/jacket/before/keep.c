@@ -3,9 +3,9 @@
  * were before the program changes them for the first time after a checkpoint; a restart puts that back.
  *
  * A note is a symbolic link that leads to the name that was changed; its own name says when and what (to the octet in
- * docs/CHECKPOINT-FORMAT.md). A link is made in one step, and reaches the disk no later than the change that follows it
- * in the same file system's journal: so it costs no flush. A file that loses its name is kept by another name, not by a
- * copy; only what is changed in place is copied, once for each checkpoint.
+ * docs/internals/CHECKPOINT-FORMAT.md). A link is made in one step, and reaches the disk no later than the change that
+ * follows it in the same file system's journal: so it costs no flush. A file that loses its name is kept by another
+ * name, not by a copy; only what is changed in place is copied, once for each checkpoint.
  */
 #define _GNU_SOURCE
 #include "keep.h"

@@ -1,6 +1,6 @@
 /*
  * jacket-run: starts a program under the jacket, and starts it again for a restart. What its files share.
- * docs/CHECKPOINT-FORMAT.md tells where the launcher stands.
+ * docs/internals/CHECKPOINT-FORMAT.md tells where the launcher stands.
  */
 #ifndef CCR_JACKET_LAUNCHER_H
 #define CCR_JACKET_LAUNCHER_H

@@ -16,7 +16,7 @@ internal sealed class LogRecovery
     /// <summary>Ends the error for a log that has lost records. A backup would lack the later decisions.</summary>
     internal const string LostRecordsAdvice =
         "Do not restore the log from a backup. If the node's current log exists elsewhere, start the node there. "
-        + "Otherwise run 'ccrctl node new-log --data DIR' for its data directory (docs/TROUBLESHOOTING.md). "
+        + "Otherwise run 'ccrctl node new-log --data DIR' for its data directory (docs/operations/TROUBLESHOOTING.md). "
         + "Nothing was changed.";
 
     private readonly LogFiles _files;
@@ -101,8 +101,9 @@ internal sealed class LogRecovery
     }
 
     // Records behind a hole do no harm if the stop of the machine tore one write, and nobody was told of any of them
-    // (docs/adr/0007-torn-batches.md): none claims that the first missing one was forced, all stand on one page (a
-    // page is durable before the next is begun), and a sector in the hole was never written. Otherwise it is damage.
+    // (docs/internals/adr/0007-torn-batches.md): none claims that the first missing one was forced, all stand on one
+    // page (a page is durable before the next is begun), and a sector in the hole was never written. Otherwise it is
+    // damage.
     private void PassTorn(in FoundRecord record, long missing)
     {
         _behindHole ??= record;

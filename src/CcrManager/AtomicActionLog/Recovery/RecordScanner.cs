@@ -169,7 +169,7 @@ internal sealed class RecordScanner : IDisposable
     }
 
     // One write makes a page grow: where it was torn, a sector is as it was, zero behind what the page held before
-    // (docs/adr/0007-torn-batches.md). The sector in which the next whole envelope begins was written.
+    // (docs/internals/adr/0007-torn-batches.md). The sector in which the next whole envelope begins was written.
     private bool HasUnwrittenSector(int from, int until)
     {
         until &= ~(LogGeometry.SectorOctets - 1);

@@ -2,7 +2,7 @@ namespace Ccr.CcrManager.Lanes;
 
 /// <summary>
 /// The rate at which inputs reach a lane. At a high rate, batching them saves more time than the wait for a batch costs
-/// (docs/adr/0004).
+/// (docs/internals/adr/0004).
 /// </summary>
 internal sealed class InputRate
 {

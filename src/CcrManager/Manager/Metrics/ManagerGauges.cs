@@ -6,7 +6,8 @@ using Ccr.Protocol.Messages;
 namespace Ccr.CcrManager;
 
 /// <summary>
-/// The observable instruments (docs/METRICS.md). They show the health report, and cost nothing between collections.
+/// The observable instruments (docs/reference/METRICS.md). They show the health report, and cost nothing between
+/// collections.
 /// </summary>
 internal static class ManagerGauges
 {

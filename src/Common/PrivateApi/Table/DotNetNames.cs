@@ -46,7 +46,7 @@ internal static class DotNetNames
     public static readonly NamedMember CompletedHandlers = Completions.Field(State, "_transactionCompletedDelegate");
 
     public static readonly LibraryUse Commits = Rows.Convenience(
-        "[Calls the drivers in parallel](../adr/0015-drivers-side-by-side.md), and explains their "
+        "[Calls the drivers in parallel](../internals/adr/0015-drivers-side-by-side.md), and explains their "
         + "errors.",
         "The commit of a scope is slower, or its error lacks the cause.");
 
@@ -89,7 +89,7 @@ internal static class DotNetNames
     public static readonly NamedMember Message = Advice.Field($"System.Exception, {Core}", "_message", "String");
 
     public static readonly LibraryUse Threads = Rows.Convenience(
-        "[Raises fixed limits of the thread pool](../adr/0028-blocked-threads.md).",
+        "[Raises fixed limits of the thread pool](../internals/adr/0028-blocked-threads.md).",
         "Blocking calls can use up a thread pool whose limits the runtime's configuration has fixed.");
 
     public static readonly NamedMember

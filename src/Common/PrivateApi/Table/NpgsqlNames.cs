@@ -122,7 +122,7 @@ internal static class NpgsqlNames
     public static readonly NamedMember FullState = Activity.Property(Connection, "FullState", "ConnectionState");
 
     public static readonly LibraryUse Direct = Rows.Convenience(
-        "[Sends a commit as simple queries](../adr/0042-commits-as-simple-queries.md).",
+        "[Sends a commit as simple queries](../internals/adr/0042-commits-as-simple-queries.md).",
         "Commits take more CPU time.",
         Connector, Status, NoticeEvent, Notice, NoticeRoutine).OnlyWithMajors(8, 9, 10);
 
@@ -139,7 +139,7 @@ internal static class NpgsqlNames
         ReadString = Direct.Method(Buffer, "ReadString", "Int32");
 
     public static readonly LibraryUse Lending = Rows.Guarantee(
-        "[Hands out a real `NpgsqlConnection`](../adr/0016-lent-connections.md).",
+        "[Hands out a real `NpgsqlConnection`](../internals/adr/0016-lent-connections.md).",
         "Code that needs an NpgsqlConnection cannot get one in a transaction.");
 
     public static readonly NamedMember

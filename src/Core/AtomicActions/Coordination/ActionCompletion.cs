@@ -55,7 +55,7 @@ internal sealed class ActionCompletion(Lane lane, Coordinator coordinator, Actio
         }
 
         // An intermediate with a log-commit need not wait for the flush, because after a crash it would only confirm
-        // again. A manual decision has no log-commit, whatever branches are below (docs/adr/0005).
+        // again. A manual decision has no log-commit, whatever branches are below (docs/internals/adr/0005).
         bool isAwaited = coordinator.DecidedAt == 0 || coordinator.ByHand.Taken is not null;
 
         // After the notice "visible" no caller waits for the confirmation, so the record joins the next flush.

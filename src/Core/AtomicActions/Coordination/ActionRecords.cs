@@ -93,7 +93,8 @@ internal sealed class ActionRecords(Lane lane, Coordinator coordinator)
     /// </remarks>
     internal long NoteDamage(Outcome outcome, bool reported)
     {
-        // What a damage-report brought before the end is not put out by what the confirms bring (I10, docs/adr/0005).
+        // What a damage-report brought before the end is not put out by what the confirms bring (I10,
+        // docs/internals/adr/0005).
         foreach (Damage known in lane.Damages.Find(coordinator.Action, coordinator.Up?.Id)?.Damages ?? [])
         {
             Damaged(known);

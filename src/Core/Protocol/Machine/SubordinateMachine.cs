@@ -1,6 +1,6 @@
 namespace Ccr.Protocol.Machine;
 
-/// <summary>States of a branch at its subordinate (ccr-standard.md 9; UW is ours, docs/adr/0005).</summary>
+/// <summary>States of a branch at its subordinate (ccr-standard.md 9; UW is ours, docs/internals/adr/0005).</summary>
 internal enum SubordinateState
 {
     /// <summary>Fresh: nothing got yet.</summary>
@@ -227,7 +227,7 @@ internal sealed class SubordinateMachine(SubordinateState state = SubordinateSta
         NOCHANGE-RI                  | -             | ind-one-phase; UO                | ind-one-phase; UO                | -                | -             | drop               | -              | ccr-standard.md 9 (no-change)
         NOCHANGE-RC                  | -             | -                                | -                                | -                | -             | -                  | -              | ccr-standard.md 9 (no-change)
         other-APDU                   | -             | -                                | -                                | -                | -             | -                  | -              | ccr-standard.md 8, 13
-        LOSS                         | I             | ind-rollback; I                  | ind-rollback; I                  | DU               | UW            | cnf-rolled-back; I | I              | ccr-standard.md 9, 4.8; UC: docs/adr/0005
+        LOSS                         | I             | ind-rollback; I                  | ind-rollback; I                  | DU               | UW            | cnf-rolled-back; I | I              | ccr-standard.md 9, 4.8; UC: docs/internals/adr/0005
         RECOVER-UP                   | .             | .                                | .                                | .                | .             | .                  | .              | ccr-standard.md 9
         RECOVER-RI(commit)           | recover-rc(done); I | .                          | .                                | .                | .             | .                  | .              | ccr-standard.md 7
         RECOVER-RC(commit)           | -             | -                                | -                                | -                | -             | -                  | -              | ccr-standard.md 7
@@ -262,7 +262,7 @@ internal sealed class SubordinateMachine(SubordinateState state = SubordinateSta
         RECOVER-RC(unknown)          | -               | -                           | drop                | drop                 | ind-rollback; I     | drop                        | drop | ccr-standard.md 7
         RECOVER-RC(retry-later)      | -               | -                           | drop                | drop                 | DU                  | drop                        | drop | ccr-standard.md 7
         RECOVER-RC(other)            | -               | -                           | -                   | -                    | -                   | -                           | -    | ccr-standard.md 7
-        RECOVERY-LOSS                | .               | .                           | .                   | .                    | DU                  | UW                          | .    | ccr-standard.md 9; UQ: docs/adr/0005
+        RECOVERY-LOSS                | .               | .                           | .                   | .                    | DU                  | UW                          | .    | ccr-standard.md 9; UQ: docs/internals/adr/0005
         """;
 
     private static readonly ProtocolTable<SubordinateState, SubordinateEvent, SubordinateAction> Table = new(Rows);

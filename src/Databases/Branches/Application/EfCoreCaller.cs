@@ -5,8 +5,8 @@ namespace Ccr.Resources.Xa;
 
 /// <summary>
 /// Detects whether EF Core is the caller. EF Core's provider for PostgreSQL does not check the ambient transaction on a
-/// connection that shows Enlist=false, so the connection makes those checks (docs/adr/0018). This class reads the
-/// stack, which is slow, so it is used only in rare states.
+/// connection that shows Enlist=false, so the connection makes those checks (docs/internals/adr/0018). This class reads
+/// the stack, which is slow, so it is used only in rare states.
 /// </summary>
 internal static class EfCoreCaller
 {

@@ -101,7 +101,7 @@ internal sealed class Registration(XaDatabase database, UsualDriver driver, stri
 
     private Entry EntryAt(ManagerIdentity manager) => Entries.GetOrAdd((manager, database.Name), key => new(key.Item1));
 
-    /// <summary>A manager marks this case by its words alone (docs/WIRE.md).</summary>
+    /// <summary>A manager marks this case by its words alone (docs/internals/WIRE.md).</summary>
     private static bool Says(CcrRefusedException refused, string words) =>
         refused.Message.Contains(words, StringComparison.Ordinal);
 

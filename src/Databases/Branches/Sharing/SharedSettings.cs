@@ -4,9 +4,9 @@ using Values = System.Collections.Generic.Dictionary<string, object?>;
 namespace Ccr.Resources.Xa;
 
 /// <summary>
-/// Gives each connection of a branch its own settings, although all share one session (docs/adr/0018). When the session
-/// passes to another connection, the settings of the last one are read, and those of the next one are restored. Nothing
-/// is sent while connections are open one at a time and name no setting.
+/// Gives each connection of a branch its own settings, although all share one session (docs/internals/adr/0018). When
+/// the session passes to another connection, the settings of the last one are read, and those of the next one are
+/// restored. Nothing is sent while connections are open one at a time and name no setting.
 /// </summary>
 internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
 {

@@ -10,7 +10,7 @@ namespace Ccr.Resources.Xa;
 /// <summary>
 /// Commands and batches that are instances of Npgsql's classes, so that casts to those work, and that are executed
 /// through a <see cref="ManagedStatement"/>. The subclasses are generated, because this library references no driver
-/// (docs/adr/0016).
+/// (docs/internals/adr/0016).
 /// </summary>
 [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = NeededMembers)]
 [UnconditionalSuppressMessage("Trimming", "IL2067", Justification = NeededMembers)]

@@ -57,7 +57,7 @@ public sealed partial class MySqlDialect
         {
             findings.Add(new(false, "The server has replicas, and none is synchronous: a failover can lose the latest "
                 + "transactions here while other databases keep them. Use semi-synchronous replication "
-                + "(docs/DBA.md)."));
+                + "(docs/operations/DBA.md)."));
         }
 
         findings.AddRange(await RightsAsync(connection, isMariaDb, cancel).ConfigureAwait(false));

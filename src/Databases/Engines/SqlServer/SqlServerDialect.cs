@@ -5,7 +5,7 @@ using Ccr.Client.Settings;
 
 namespace Ccr.Resources.Xa;
 
-/// <summary>SQL Server 2016 and later, through Microsoft.Data.SqlClient (docs/SQL-SERVER.md).</summary>
+/// <summary>SQL Server 2016 and later, through Microsoft.Data.SqlClient (docs/dotnet/SQL-SERVER.md).</summary>
 internal sealed class SqlServerDialect : DecisionDialect, ISessionDialect
 {
     /// <summary>

@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Ccr.Http;
 
-/// <summary>The request by which a caller finds the first replica of a service (docs/WIRE.md).</summary>
+/// <summary>The request by which a caller finds the first replica of a service (docs/internals/WIRE.md).</summary>
 internal static class Discovery
 {
     /// <summary>The request header, the last segment of the path, and the name of the HttpClient.</summary>

@@ -4,7 +4,7 @@ using Ccr.TestSupport.Core;
 
 namespace Ccr.AtomicActions.Tests;
 
-/// <summary>What the Promela model found about decisions by hand (docs/adr/0005, I1, I7, I10).</summary>
+/// <summary>What the Promela model found about decisions by hand (docs/internals/adr/0005, I1, I7, I10).</summary>
 public sealed class DecidedByHandTests
 {
     private const int Retries = 200_000;

@@ -6,7 +6,7 @@ namespace Ccr.AtomicActions.Tests;
 
 /// <summary>
 /// C-NOCHANGE with the result requested, both ways, with foreign managers: ours neither asks for the result nor leaves
-/// the decision below (SEM-5), so that the APDUs are changed on their way (ccr-standard.md 9, docs/adr/0005).
+/// the decision below (SEM-5), so that the APDUs are changed on their way (ccr-standard.md 9, docs/internals/adr/0005).
 /// </summary>
 public sealed class NochangeTests
 {

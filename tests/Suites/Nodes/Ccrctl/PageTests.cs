@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Ccr.Ccrctl.Tests;
 
-/// <summary>docs/CCRCTL.md names every command that there is.</summary>
+/// <summary>docs/reference/CCRCTL.md names every command that there is.</summary>
 public sealed class PageTests
 {
     [Fact]

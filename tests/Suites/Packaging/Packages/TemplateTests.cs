@@ -18,7 +18,8 @@ public sealed class TemplateTests : IDisposable
     public async Task The_unit_test_of_the_manual_passes_in_a_test_project()
     {
         Shell terminal = await ProjectAsync("xunit", "Ccr", "Ccr.Testing");
-        string[] parts = Manual.Fences("docs/TESTS.md", "csharp")[0].Split("using Xunit;")[1].Split("sealed class");
+        string[] parts =
+            Manual.Fences("docs/dotnet/TESTS.md", "csharp")[0].Split("using Xunit;")[1].Split("sealed class");
         await File.WriteAllTextAsync(Path.Combine(_user.Home, "app", "UnitTest1.cs"), $$"""
             using Ccr;
 

@@ -2,7 +2,7 @@ using Xunit.Abstractions;
 
 namespace Ccr.Model;
 
-/// <summary>A database decides in place of the manager's log (docs/adr/0012).</summary>
+/// <summary>A database decides in place of the manager's log (docs/internals/adr/0012).</summary>
 public sealed class DecidingTests(ITestOutputHelper output)
 {
     private const string Model = "deciding.pml";

@@ -6,8 +6,8 @@ using Ccr.Protocol.Messages;
 namespace Ccr.AtomicActionLog.Tests;
 
 /// <summary>
-/// A write of many records that a stop of the machine tore (docs/adr/0007-torn-batches.md): it is cut off where
-/// nobody was told of its records, and refused where somebody may have been.
+/// A write of many records that a stop of the machine tore (docs/internals/adr/0007-torn-batches.md): it is cut off
+/// where nobody was told of its records, and refused where somebody may have been.
 /// </summary>
 public sealed class TornBatchTests : IDisposable
 {

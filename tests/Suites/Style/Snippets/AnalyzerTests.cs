@@ -83,7 +83,7 @@ public sealed class AnalyzerTests
     {
         foreach (string rule in UserCode.Analyzers.SelectMany(one => one.SupportedDiagnostics).Select(one => one.Id))
         {
-            Piece[] pieces = [.. ManualPage.PiecesOf($"docs/analyzers/{rule}.md")];
+            Piece[] pieces = [.. ManualPage.PiecesOf($"docs/dotnet/analyzers/{rule}.md")];
             Assert.Equal(2, pieces.Length);
             Assert.Contains($" {rule} ", Assert.Single(await CSharpPieces.CheckAsync(pieces)));
             Assert.Single(await CSharpPieces.CheckAsync(pieces[..1]));

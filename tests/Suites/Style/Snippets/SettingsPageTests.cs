@@ -36,7 +36,7 @@ public sealed class SettingsPageTests
             .ToDictionary(member => member.Attribute("name")!.Value, member => member.Element("summary"));
 
         GeneratedTable.Check(
-            "docs/CONFIGURATION.md", options.Name, ["Setting", "Default", "Meaning"],
+            "docs/reference/CONFIGURATION.md", options.Name, ["Setting", "Default", "Meaning"],
             options.GetProperties().Where(IsSetting).Select(property => new[]
             {
                 $"`{property.Name}`", Text(property.Name, property.GetValue(defaults)),

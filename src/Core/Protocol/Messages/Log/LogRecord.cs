@@ -30,7 +30,7 @@ internal enum LogRecordVerdict
 /// <param name="Content">What is recorded.</param>
 /// <param name="Unforced">
 /// How many records directly before this one were not known to be forced when it was appended. What stood before
-/// those was (docs/adr/0007-torn-batches.md). A log of format 1 does not say it, and claims that all were.
+/// those was (docs/internals/adr/0007-torn-batches.md). A log of format 1 does not say it, and claims that all were.
 /// </param>
 internal sealed record LogRecord(LogIdentity Log, long Sequence, LogContent Content, long Unforced = 0) : IBerMessage
 {

@@ -2,7 +2,7 @@ namespace Ccr.Protocol.Messages;
 
 /// <summary>
 /// Text that released programs compare with, although it travels in fields for people. It is part of the protocol, and
-/// must never be reworded (docs/WIRE.md). Do not add to it: new behavior gets a refusal code or a field.
+/// must never be reworded (docs/internals/WIRE.md). Do not add to it: new behavior gets a refusal code or a field.
 /// </summary>
 internal static class WirePhrases
 {

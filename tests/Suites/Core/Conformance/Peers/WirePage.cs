@@ -3,7 +3,9 @@ using System.Text.RegularExpressions;
 
 namespace Ccr.Conformance.Peers;
 
-/// <summary>What docs/WIRE.md and asn1/README.md promise to whoever writes a peer, from their tables.</summary>
+/// <summary>
+/// What docs/internals/WIRE.md and asn1/README.md promise to whoever writes a peer, from their tables.
+/// </summary>
 internal static partial class WirePage
 {
     private static readonly string[] s_lines =

@@ -3,8 +3,8 @@ using System.Text.RegularExpressions;
 namespace Ccr.Protocol.Tests.Architecture;
 
 /// <summary>
-/// The protocol and the core do no I/O, have no threads, ask no clock and draw no lots (docs/ARCHITECTURE.md): by
-/// what their assembly refers to, so that no analyzer has to be believed.
+/// The protocol and the core do no I/O, have no threads, ask no clock and draw no lots
+/// (docs/internals/ARCHITECTURE.md): by what their assembly refers to, so that no analyzer has to be believed.
 /// </summary>
 public sealed partial class SansIoTests
 {

@@ -5,8 +5,8 @@ namespace Ccr.Protocol.Tests.Machine;
 
 /// <summary>
 /// Every cell of the protocol machine against a second transcription of ccr-standard.md 9, row by row, with the
-/// changes of docs/adr/0005. "x" stands for a cell that is no legal request (ours) or a protocol error (the peer's);
-/// "=" for dropped.
+/// changes of docs/internals/adr/0005. "x" stands for a cell that is no legal request (ours) or a protocol error (the
+/// peer's); "=" for dropped.
 /// </summary>
 public sealed class ProtocolMachineTests
 {

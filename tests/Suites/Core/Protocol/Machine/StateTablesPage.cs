@@ -22,8 +22,8 @@ internal static partial class StateTablesPage
 
         An APDU (a protocol message) without a row in the current state is a protocol error. The association is then
         aborted with a message such as "C-COMMIT-RI cannot come in UA", and the event LOSS follows.
-        [The CCR standard](../../../../docs/ccr-standard.md) explains the terms and the rules.
-        [ADR 5](../../../../docs/adr/0005-protocol-table.md) gives the reasons for some cells.
+        [The CCR standard](../../../../docs/internals/ccr-standard.md) explains the terms and the rules.
+        [ADR 5](../../../../docs/internals/adr/0005-protocol-table.md) gives the reasons for some cells.
 
         """;
 

@@ -1,6 +1,6 @@
 /*
- * A database decides for the others (docs/adr/0012), for spin: an action has a branch in A1 and one in A2, which are
- * prepared, and a transaction in B whose COMMIT, with a row that names the action, is the decision.
+ * A database decides for the others (docs/internals/adr/0012), for spin: an action has a branch in A1 and one in A2,
+ * which are prepared, and a transaction in B whose COMMIT, with a row that names the action, is the decision.
  *
  * Who acts, and what of the ADR it is:
  *   Application   "Decision": PREPARE at A1 and A2, then the row and COMMIT at B in one go, then it ends the others.

@@ -1,6 +1,7 @@
 /*
- * The fence of a log in a shared store (docs/adr/0021), for spin. A transaction has two prepared branches, and the owner
- * of a slot writes its commit record. No process has a clock: each may pause anywhere, and be taken over at any time.
+ * The fence of a log in a shared store (docs/internals/adr/0021), for spin. A transaction has two prepared branches,
+ * and the owner of a slot writes its commit record. No process has a clock: each may pause anywhere, and be taken over
+ * at any time.
  *
  *   Owner     writes the record, repeats the write when no reply comes, and ends the branches as it learns the outcome
  *   Store     carries out a write that is on its way, also much later; the reply may be lost

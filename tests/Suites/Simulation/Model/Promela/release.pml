@@ -1,6 +1,7 @@
 /*
- * The release of responses at a door (docs/adr/0038), for spin. Each checkpoint covers one more response. Its content
- * is the set of all responses that the program has produced on the way to it, a bit for each. No process has a clock.
+ * The release of responses at a door (docs/internals/adr/0038), for spin. Each checkpoint covers one more response. Its
+ * content is the set of all responses that the program has produced on the way to it, a bit for each. No process has a
+ * clock.
  *
  *   Primary   takes, sends and flushes checkpoints, releases responses, gives up waiting, continues alone, restarts
  *   Backup    agrees, flushes and acknowledges, takes over. It may be of release 53056bd, which ignores the commit log

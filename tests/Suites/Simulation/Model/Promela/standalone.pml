@@ -1,7 +1,7 @@
 /*
- * Transactions without the log store (docs/adr/0031), for spin. A transaction has branches in two databases, and a
- * third one decides. It is either Logged, under the identity of a slot, or Standalone. deciding.pml has the details of
- * connections and open inserts; here a decision and a fence are one step each.
+ * Transactions without the log store (docs/internals/adr/0031), for spin. A transaction has branches in two databases,
+ * and a third one decides. It is either Logged, under the identity of a slot, or Standalone. deciding.pml has the
+ * details of connections and open inserts; here a decision and a fence are one step each.
  *
  *   Owner       lists the databases, prepares, decides, and ends the branches. It may pause or die anywhere
  *   Recovery    a new replica, with or without the store. It may take a living owner for a dead one

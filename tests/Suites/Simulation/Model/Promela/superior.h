@@ -47,7 +47,7 @@ static void superiorApply(int b, int happening, int on) {
   int next = (cell >> 24) & 63;
   if (happening == SE_RecoverRiReady && now.ss[b] == SS_DR && mutant(14)) { does = SA_RecoverRcUnknown; }
   if (happening == SE_NochangeRiResultRequested && now.ss[b] == SS_SB && mutant(29)) {
-    cell = 0; /* the cell without what docs/adr/0005 says */
+    cell = 0; /* the cell without what docs/internals/adr/0005 says */
     does = SA_NochangeRcRolledBack | SA_CnfRolledBack;
     next = SS_I;
   }
