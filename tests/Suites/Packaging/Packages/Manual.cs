@@ -7,6 +7,10 @@ internal static class Manual
     public const string Start = "docs/dotnet/GETTING-STARTED.md";
     public const string Deploy = "deploy/README.md";
 
+    /// <summary>The whole program of the README, and not the excerpt on its first screen.</summary>
+    public static string ReadmeProgram =>
+        Fences(Readme, "csharp").Single(fence => fence.Contains("CcrRuntime.StartAsync", StringComparison.Ordinal));
+
     /// <summary>The fences of one language, in their order.</summary>
     public static string[] Fences(string page, string language = "sh") =>
         [.. ManualPage.PiecesOf(page).Where(p => p.Language == language).Select(p => string.Join('\n', p.Lines))];

@@ -9,7 +9,7 @@ public sealed class DemoTests
     [Fact]
     public async Task The_demo_runs_the_program_of_the_README_and_prints_what_it_shows()
     {
-        Assert.Equal(Manual.Fences(Manual.Readme, "csharp")[0], ManualPage.Read("samples/Sales/Program.cs").TrimEnd());
+        Assert.Equal(Manual.ReadmeProgram, ManualPage.Read("samples/Sales/Program.cs").TrimEnd());
 
         string printed = await Checkout.Shell.RunAsync(
             $"{Newcomer.InContainer} dotnet '{ThisBuild.OutputOf("Ccr.Demo.Databases", "ccr-demo-databases.dll")}'");

@@ -9,7 +9,7 @@ public sealed class ReadmeShop : IAsyncLifetime, IDisposable
 {
     internal Newcomer User { get; } = new();
 
-    internal string Program { get; } = Manual.Fences(Manual.Readme, "csharp")[0];
+    internal string Program { get; } = Manual.ReadmeProgram;
 
     internal int OrdersPort { get; } = KeptPort.Take();
 
