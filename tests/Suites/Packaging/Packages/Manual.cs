@@ -4,8 +4,12 @@ namespace Ccr.Packages;
 internal static class Manual
 {
     public const string Readme = "README.md";
-    public const string Start = "docs/GETTING-STARTED.md";
+    public const string Start = "docs/dotnet/GETTING-STARTED.md";
     public const string Deploy = "deploy/README.md";
+
+    /// <summary>The whole program of the README, and not the excerpt on its first screen.</summary>
+    public static string ReadmeProgram =>
+        Fences(Readme, "csharp").Single(fence => fence.Contains("CcrRuntime.StartAsync", StringComparison.Ordinal));
 
     /// <summary>The fences of one language, in their order.</summary>
     public static string[] Fences(string page, string language = "sh") =>
