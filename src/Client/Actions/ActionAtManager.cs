@@ -245,7 +245,7 @@ internal sealed class ActionAtManager(
         action.State.Telemetry?.IsDecidedByManager();
         TransClose message = new(session.NextReference(), action.Id, answer)
         {
-            AcceptsVisible = AcceptsVisible && IsExtended,
+            AcceptsVisible = AcceptsVisible && HasServers,
             ConfirmWaitMs = ConfirmWaitMs,
         };
         Volatile.Write(ref _endingReference, message.Reference);
