@@ -22,9 +22,6 @@ internal static class Child
 {
     internal const string Verb = "child";
 
-    /// <summary>A line of input that asks for the bytes that the process has allocated.</summary>
-    internal const string Allocated = "allocated";
-
     internal static Task<int> RunAsync(string[] args)
     {
         // As ccr-manager does. The plain echo is what anybody would write, with the runtime's own settings; and loads
@@ -130,13 +127,7 @@ internal static class Child
     internal static async Task SayReadyAndWaitAsync()
     {
         await Console.Out.WriteLineAsync("ready").ConfigureAwait(false);
-        while (await Console.In.ReadLineAsync().ConfigureAwait(false) is { } line)
-        {
-            if (line == Allocated)
-            {
-                await Console.Out.WriteLineAsync($"{GC.GetTotalAllocatedBytes(precise: true)}").ConfigureAwait(false);
-            }
-        }
+        await Console.In.ReadToEndAsync().ConfigureAwait(false);
     }
 
     /// <summary>Ready to everything, and nothing to do.</summary>

@@ -1,68 +1,82 @@
 using Ccr.Bench.Db;
 using Ccr.Bench.Log;
 using Ccr.Bench.Replicas;
-using Ccr.Client;
+using Ccr.Databases.Testing;
 
 namespace Ccr.Bench.TwoNode;
 
-/// <summary>Commits over two nodes take turns with their flushes alone, on the same disk.</summary>
+/// <summary>Transactions over the file Servers of two nodes take turns with the same changes by hand.</summary>
 internal sealed class NodeCommitBenchmark : IBenchmark
 {
-    private const int ClientsMax = 64, WarmClients = 8, WarmSeconds = 8, TurnSeconds = 1;
+    private const int ClientsMax = 64, SlowFlushUs = 1_000;
+    private const double Target = 0.55, SlowTarget = 0.65, FlushesMax = 3.6, AppendMax = 20;
 
     public string Name => "two-node-commit";
 
     public string Group => "core";
 
-    public string Summary => "TransOpen and Commit over two nodes, against the flushes that a commit needs";
+    public string Summary => "A transaction over the file Servers of two nodes, against the same changes by hand";
 
     public async Task RunAsync(IReport report, CancellationToken cancellation)
     {
         report.Progress($"{Name}: starting two nodes");
         using LogScratch scratch = new();
-        using NodePair pair = await NodePair.StartAsync(scratch.Root);
-        using FlushesAlone flushes = new(scratch, ClientsMax);
-        string socket = new NodeLayout(pair.Tokyo).ManagerSocket;
-        CcrClient[] connected = await Task.WhenAll(
-            Enumerable.Range(0, ClientsMax).Select(_ => CcrClient.ConnectAsync(socket, cancellation: cancellation)));
-        try
+        using SlowFlush disk = new(scratch.Root, microseconds: 0);
+        await using FileWay ccr = new(Path.Combine(scratch.Root, "ccr"));
+        await using FileWay hand = new(Path.Combine(scratch.Root, "hand"));
+        await ccr.StartAsync(FileWay.CurrentNode);
+        await hand.StartAsync(node: null);
+        report.Progress($"{Name}: warming up");
+        await ccr.WarmUpAsync();
+
+        await CompareAsync("by hand", Target, "Throughput with 1, 8 and 64 clients, against the replacements by hand");
+        disk.Delay(SlowFlushUs);
+        await CompareAsync("by hand, both with 1 ms more", SlowTarget, "The same with 1 ms added to each flush");
+        disk.Delay(0);
+        report.Add(await FlushesAsync(ccr, disk));
+        report.Progress($"{Name}: appending");
+        report.Add(await AppendAsync(ccr, hand));
+        ccr.Verify();
+        hand.Verify();
+
+        async Task CompareAsync(string baseline, double target, string row)
         {
-            await ActionLoad.MeasureAsync(connected[..WarmClients], WarmSeconds);
-            await ActionLoad.MeasureAsync(connected, TurnSeconds);
-            await flushes.CountAsync(WarmClients, 2 * TurnSeconds);
             foreach (int clients in (int[])[1, 8, ClientsMax])
             {
-                report.Progress($"{Name}: {DbFigures.Clients(clients)}");
-                PairedFigure figure = new($"two nodes, {DbFigures.Clients(clients)}", "a second", "the flushes alone");
-                for (int pairs = OtherBuild.IsShort ? 5 : 7; pairs > 0; pairs--)
-                {
-                    cancellation.ThrowIfCancellationRequested();
-                    await figure.AddAsync(
-                        async () => (await ActionLoad.MeasureAsync(connected[..clients], TurnSeconds)).Count,
-                        async () => await flushes.CountAsync(clients, TurnSeconds));
-                }
-
-                report.Add(figure.WithoutTarget().RatioInRow("1, 8 and 64 clients, against the flushes alone"));
-                report.Add(await AllocatedAsync(pair, connected[..clients]));
-            }
-        }
-        finally
-        {
-            foreach (CcrClient client in connected)
-            {
-                await client.DisposeAsync();
+                report.Progress($"{Name}: {DbFigures.Clients(clients)}, against {baseline}");
+                PairedFigure figure = await ccr.CompareAsync(hand, baseline, clients, cancellation);
+                report.Add((clients == ClientsMax ? figure.AtLeast(target) : figure.WithoutTarget()).RatioInRow(row));
             }
         }
     }
 
-    /// <summary>The bytes of one transaction, in the Clients, the managers and the Servers.</summary>
-    private static async Task<Figure> AllocatedAsync(NodePair pair, CcrClient[] clients)
+    private static async Task<Figure> FlushesAsync(FileWay ccr, SlowFlush disk)
     {
-        long before = await pair.AllocatedAsync() + GC.GetTotalAllocatedBytes(precise: true);
-        int count = (await ActionLoad.MeasureAsync(clients, TurnSeconds)).Count;
-        long bytes = GC.GetTotalAllocatedBytes(precise: true) + await pair.AllocatedAsync() - before;
+        long before = disk.Count;
+        CommitTurn turn = await ccr.TransferAsync(ClientsMax, seconds: 3);
+        double flushes = Math.Round((disk.Count - before) / turn.Count, 1);
         return new Figure(
-            $"two nodes, {DbFigures.Clients(clients.Length)}, allocated", Math.Round((double)bytes / count), "bytes",
-            null, null, null, true);
+            $"files on two nodes, {DbFigures.Clients(ClientsMax)}, a transaction", flushes, "flushes", null, null,
+            $"{DbFigures.Text(FlushesMax)} or less", flushes <= FlushesMax)
+            .ValueInRow("A transaction's share of all flushes on both nodes, with 64 clients");
+    }
+
+    private static async Task<Figure> AppendAsync(FileWay ccr, FileWay hand)
+    {
+        await ccr.AppendAsync(seconds: 3);
+        PairedFigure figure = new("100 bytes appended to 8 MiB on each node", "µs", "a write and a flush each");
+        for (int pairs = 7; pairs > 0; pairs--)
+        {
+            await figure.AddAsync(() => TimeAsync(ccr), () => TimeAsync(hand));
+        }
+
+        return figure.AtMost(AppendMax)
+            .RatioInRow("Time to append 100 bytes to a file of 8 MiB on each node, against a write and a flush each");
+
+        static async Task<double> TimeAsync(FileWay way)
+        {
+            CommitTurn turn = await way.AppendAsync(seconds: 0.4);
+            return turn.Seconds * 1e6 / turn.Count;
+        }
     }
 }

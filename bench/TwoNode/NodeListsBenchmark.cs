@@ -29,7 +29,8 @@ internal sealed class NodeListsBenchmark : IBenchmark
                 () => ListedRateAsync(pair, TurnSeconds, cancellation), () => RateAsync(pair, TurnSeconds));
         }
 
-        report.Add(figure.AtLeast(Target).RatioInRow("With the open transactions listed every second, against none"));
+        report.Add(figure.AtLeast(Target)
+            .RatioInRow("Throughput with the open transactions listed every second, against none"));
     }
 
     private static async Task<double> RateAsync(NodePair pair, int seconds) =>

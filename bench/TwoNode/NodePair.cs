@@ -8,11 +8,9 @@ namespace Ccr.Bench.TwoNode;
 internal sealed class NodePair : IDisposable
 {
     private readonly List<ChildProcess> _processes = [];
-    private readonly string? _assembly;
 
-    private NodePair(string root, string? assembly)
+    private NodePair(string root)
     {
-        _assembly = assembly;
         Tokyo = Path.Combine(root, "tokyo");
         Osaka = Path.Combine(root, "osaka");
     }
@@ -26,11 +24,9 @@ internal sealed class NodePair : IDisposable
     /// <param name="root">Their folders are made in it.</param>
     /// <param name="withTls">They have certificates, and trust each other.</param>
     /// <param name="listen">The setting Listen of both managers.</param>
-    /// <param name="assembly">The ccr-bench.dll of another build, which then runs all parts.</param>
-    internal static async Task<NodePair> StartAsync(
-        string root, bool withTls = false, string listen = "127.0.0.1:0", string? assembly = null)
+    internal static async Task<NodePair> StartAsync(string root, bool withTls = false, string listen = "127.0.0.1:0")
     {
-        NodePair pair = new(root, assembly);
+        NodePair pair = new(root);
         try
         {
             if (withTls)
@@ -54,22 +50,17 @@ internal sealed class NodePair : IDisposable
 
     /// <summary>So many Clients for so long: how many actions, and the median of their times.</summary>
     internal Task<(long Count, double MedianNs)> LoadAsync(int clients, int seconds) =>
-        LoadAsync("clients", Tokyo, clients, seconds, _assembly);
+        LoadAsync("clients", Tokyo, clients, seconds);
 
     /// <summary>The same for another part that measures.</summary>
     internal static async Task<(long Count, double MedianNs)> LoadAsync(
-        string part, string where, int clients, int seconds, string? assembly = null)
+        string part, string where, int clients, int seconds)
     {
         CultureInfo culture = CultureInfo.InvariantCulture;
-        using ChildProcess load = await ChildProcess.StartOfAsync(
-            assembly, [part, where, clients.ToString(culture), seconds.ToString(culture)]);
+        using ChildProcess load = await ChildProcess.StartAsync(
+            part, where, clients.ToString(culture), seconds.ToString(culture));
         return await load.MeasuredAsync();
     }
-
-    /// <summary>What the managers and the Servers have allocated since their start.</summary>
-    internal async Task<long> AllocatedAsync() =>
-        (await Task.WhenAll(_processes.Select(process => process.AskAsync(Child.Allocated))))
-        .Sum(line => long.Parse(line, CultureInfo.InvariantCulture));
 
     /// <inheritdoc/>
     public void Dispose()
@@ -80,8 +71,7 @@ internal sealed class NodePair : IDisposable
         }
     }
 
-    private async Task AddAsync(params string[] part) =>
-        _processes.Add(await ChildProcess.StartOfAsync(_assembly, part));
+    private async Task AddAsync(params string[] part) => _processes.Add(await ChildProcess.StartAsync(part));
 
     private void LetTrustEachOther()
     {

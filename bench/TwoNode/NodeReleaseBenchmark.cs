@@ -1,44 +1,36 @@
 using Ccr.Bench.Db;
 using Ccr.Bench.Log;
-using Ccr.Bench.Replicas;
 
 namespace Ccr.Bench.TwoNode;
 
-/// <summary>Two pairs of nodes take turns. One pair and its Clients are built from the last release.</summary>
+/// <summary>Two pairs of nodes take turns. One is built from the last release. Both have today's Client.</summary>
 internal sealed class NodeReleaseBenchmark : IBenchmark
 {
-    private const int WarmClients = 8, WarmSeconds = 4, TurnSeconds = 1;
-    private const double Target = 1.2;
-
     public string Name => "two-node-release";
 
     public string Group => "core";
 
-    public string Summary => "TransOpen and Commit over two nodes, against the last release";
+    public string Summary => "A transaction over the file Servers of two nodes, against nodes of the last release";
 
     public async Task RunAsync(IReport report, CancellationToken cancellation)
     {
         report.Progress($"{Name}: starting two pairs of nodes");
-        string released = await ReleaseBuild.OfAsync(ReleaseBuild.Last, "bench", "ccr-bench.dll");
+        string released = await ReleaseBuild.ProgramsOfAsync(ReleaseBuild.Last);
         using LogScratch scratch = new();
-        using NodePair now = await NodePair.StartAsync(Path.Combine(scratch.Root, "now"));
-        using NodePair before = await NodePair.StartAsync(Path.Combine(scratch.Root, "before"), assembly: released);
-        await now.LoadAsync(WarmClients, WarmSeconds);
-        await before.LoadAsync(WarmClients, WarmSeconds);
-        foreach (int clients in (int[])[1, 8, 64])
+        await using FileWay now = new(Path.Combine(scratch.Root, "now"));
+        await using FileWay last = new(Path.Combine(scratch.Root, "last"));
+        await now.StartAsync(FileWay.CurrentNode);
+        await last.StartAsync(Path.Combine(released, "Ccr.Node", "release", "ccr-node.dll"));
+        report.Progress($"{Name}: warming up");
+        await now.WarmUpAsync();
+        await last.WarmUpAsync();
+        foreach ((int clients, double target) in new[] { (1, 1.25), (8, 1.4), (64, 2.0) })
         {
             report.Progress($"{Name}: {DbFigures.Clients(clients)}");
-            PairedFigure figure = new($"two nodes, {DbFigures.Clients(clients)}", "a second", "the last release");
-            for (int pairs = OtherBuild.IsShort ? 5 : 11; pairs > 0; pairs--)
-            {
-                cancellation.ThrowIfCancellationRequested();
-                await figure.AddAsync(() => RateAsync(now, clients), () => RateAsync(before, clients));
-            }
-
-            report.Add(figure.AtLeast(Target));
+            report.Add((await now.CompareAsync(last, "the last release", clients, cancellation)).AtLeast(target));
         }
-    }
 
-    private static async Task<double> RateAsync(NodePair pair, int clients) =>
-        (await pair.LoadAsync(clients, TurnSeconds)).Count / (double)TurnSeconds;
+        now.Verify();
+        last.Verify();
+    }
 }

@@ -1,7 +1,11 @@
-/* Preloaded into a database or a manager: every flush takes so many microseconds more (CCR_SLOW_FLUSH_US), as on a
-   disk without a protected cache. The runtime of .NET finds libc's functions by dlsym, so that is answered too. */
+/* Preloaded into a database or a node: every flush is counted, and takes some microseconds more, as on a disk without a
+   protected cache. Both numbers are in the file that CCR_SLOW_FLUSH names. The runtime of .NET finds libc's functions
+   by dlsym, so that is answered too. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
+#include <fcntl.h>
+#include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -15,12 +19,24 @@ static void *real(const char *name) {
   return find(RTLD_NEXT, name);
 }
 
-static void wait_a_flush(void) {
-  static long us = -1;
-  if (us < 0) {
-    const char *set = getenv("CCR_SLOW_FLUSH_US");
-    us = set ? atol(set) : 0;
+static volatile struct shared {
+  int64_t delay_us, count;
+} *shared;
+
+__attribute__((constructor)) static void share(void) {
+  const char *path = getenv("CCR_SLOW_FLUSH");
+  int fd = path ? open(path, O_RDWR) : -1;
+  shared = mmap(0, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+  if (shared == MAP_FAILED) {
+    perror("CCR_SLOW_FLUSH");
+    _exit(2);
   }
+  close(fd);
+}
+
+static void wait_a_flush(void) {
+  long us = shared->delay_us;
+  __atomic_add_fetch(&shared->count, 1, __ATOMIC_RELAXED);
   if (us > 0) {
     struct timespec t = {us / 1000000, us % 1000000 * 1000};
     nanosleep(&t, 0);
