@@ -7,8 +7,8 @@ using Ccr.Resources.Files.Store;
 namespace Ccr.Resources.Files.Records;
 
 /// <summary>
-/// The images and outcomes of branches. An image goes to the journal, or to a file of its own if the journal has no room
-/// for it. Its end is durable before its locks are released, so a start never finds two images of one file.
+/// The images and outcomes of branches. An image goes to the journal, or to a file of its own if it does not fit
+/// there. Its end is durable before its locks are released, so a start never finds two images of one file.
 /// </summary>
 internal sealed class BranchRecords : IDisposable
 {
@@ -67,7 +67,7 @@ internal sealed class BranchRecords : IDisposable
     /// <summary>True if the disk may have damaged an image of this branch.</summary>
     internal bool MayHaveLost(BranchKey key) => _hasLostRecords || _state.HasDamagedImage(key);
 
-    /// <summary>Makes an image durable. It calls <paramref name="reserve"/> once a start would find the image.</summary>
+    /// <summary>Makes an image durable. It calls <paramref name="reserve"/> once a start would find it.</summary>
     internal async Task WriteImageAsync(RedoImage image, Action reserve)
     {
         List<ReadOnlyMemory<byte>> parts = RedoCodec.WriteImage(image);
@@ -126,7 +126,7 @@ internal sealed class BranchRecords : IDisposable
         await DropImageAsync(outcome).ConfigureAwait(true);
     }
 
-    /// <summary>Removes the image of a branch whose outcome has a file. After damage, an operator gets a copy.</summary>
+    /// <summary>Removes the image of a branch whose outcome has a file. After damage, a copy is kept.</summary>
     internal async Task DropImageAsync(KeptOutcome outcome)
     {
         if (outcome.Outcome != DoneOutcome.Committed)

@@ -7,8 +7,8 @@ using Ccr.Protocol.Names;
 namespace Ccr.Resources.Files.Records;
 
 /// <summary>
-/// Small values by key, in a log like the manager's, so that concurrent branches share their flushes. It takes a new key
-/// only if it already holds the disk space to end it. So a full disk never makes it fail.
+/// Small values by key, in a log like the manager's, so that concurrent branches share their flushes. It takes a new
+/// key only if it already holds the disk space to end it. So a full disk never makes it fail.
 /// </summary>
 internal sealed class Journal : IDisposable
 {
@@ -29,7 +29,7 @@ internal sealed class Journal : IDisposable
     private long _octets;
     private string? _failure;
 
-    /// <summary>Opens the journal, and creates it where there is none. It calls <paramref name="failed"/> once.</summary>
+    /// <summary>Opens or creates the journal. It calls <paramref name="failed"/> once.</summary>
     /// <exception cref="LogFailedException">It is damaged, or cannot be used.</exception>
     internal Journal(string directory, TimeProvider time, Action<string> failed)
     {
@@ -100,7 +100,7 @@ internal sealed class Journal : IDisposable
         }
     }
 
-    /// <summary>Replaces a value by a shorter one, or removes it if that is empty. It ends when that is durable.</summary>
+    /// <summary>Replaces a value by a shorter one, or removes it if that is empty, and awaits the flush.</summary>
     /// <exception cref="ForceFailedException">The journal has failed, and what is durable is unknown.</exception>
     internal Task ReplaceAsync(string key, ReadOnlyMemory<byte> value, bool isAlone)
     {

@@ -5,8 +5,8 @@ using Microsoft.Win32.SafeHandles;
 namespace Ccr.Resources.Files.Redo;
 
 /// <summary>
-/// What a range of a file was before its update, the base. A crash while a file is written in place leaves a mixture of old
-/// and new sectors; a checksum of each sector of the base tells that mixture from what another program wrote. The
+/// What a range of a file was before its update, the base. A crash while a file is written in place leaves a mixture of
+/// old and new sectors; a checksum of each sector of the base tells that mixture from what another program wrote. The
 /// sector in which the shorter of base and new content ends may be mixed within, so that its octets are kept.
 /// </summary>
 /// <param name="Sums">CRC-32C of each 512 octets of the base, four octets each.</param>

@@ -177,7 +177,7 @@ internal static class RedoCodec
     }
 
     /// <summary>Reads an outcome; null when it is damaged.</summary>
-    internal static KeptOutcome? ReadOutcome(ReadOnlyMemory<byte> octets) => Unframe(octets.Span, OutcomeMagic, reader =>
+    internal static KeptOutcome? ReadOutcome(ReadOnlyMemory<byte> value) => Unframe(value.Span, OutcomeMagic, reader =>
     {
         (BranchKey key, ManagerIdentity promised) = ReadKey(reader);
         bool onePhase = reader.ReadBoolean();

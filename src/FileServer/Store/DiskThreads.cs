@@ -26,23 +26,11 @@ internal sealed class DiskThreads : TaskScheduler, IDisposable
     public override int MaximumConcurrencyLevel => _threads.Length;
 
     /// <summary>Does work on these threads; its exception goes to the caller.</summary>
-    internal async Task<T> RunAsync<T>(Func<Task<T>> work)
+    internal Task<T> RunAsync<T>(Func<Task<T>> work)
     {
         ObjectDisposedException.ThrowIf(!_running.TryAddCount(), this);
-        try
-        {
-            return await Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.None, this)
-                .Unwrap().ConfigureAwait(false);
-        }
-        catch (OutOfMemoryException full)
-        {
-            // To whoever waits it is a failure like others, which is answered.
-            throw new IOException("The file Server is out of memory.", full);
-        }
-        finally
-        {
-            _running.Signal();
-        }
+        return Task.Factory.StartNew(() => DoAsync(work), CancellationToken.None, TaskCreationOptions.None, this)
+            .Unwrap();
     }
 
     /// <summary>Does work for several items at once. Also a failure waits for those that have begun.</summary>
@@ -64,12 +52,10 @@ internal sealed class DiskThreads : TaskScheduler, IDisposable
             });
     }
 
-    /// <summary>Waits for the work that has begun.</summary>
+    /// <summary>Ends the threads, once they have finished the work that has begun.</summary>
     public void Dispose()
     {
-        _running.Signal();
-        _running.Wait();
-        _work.CompleteAdding();
+        Leave();
         Array.ForEach(_threads, thread => thread.Join());
         _work.Dispose();
         _running.Dispose();
@@ -84,6 +70,31 @@ internal sealed class DiskThreads : TaskScheduler, IDisposable
 
     /// <inheritdoc/>
     protected override IEnumerable<Task> GetScheduledTasks() => _work;
+
+    private async Task<T> DoAsync<T>(Func<Task<T>> work)
+    {
+        try
+        {
+            return await work().ConfigureAwait(true);
+        }
+        catch (OutOfMemoryException full)
+        {
+            // To whoever waits it is a failure like others, which is answered.
+            throw new IOException("The file Server is out of memory.", full);
+        }
+        finally
+        {
+            Leave();
+        }
+    }
+
+    private void Leave()
+    {
+        if (_running.Signal())
+        {
+            _work.CompleteAdding();
+        }
+    }
 
     private void Run()
     {

@@ -133,7 +133,8 @@ public sealed class CrashTests
         Assert.Equal(CrashScenario.Before, CrashScenario.Files(bench.Root));
     }
 
-    private static async Task<Workbench> CrashAsync(string point, int nth, bool isLarge, bool onePhase, bool expectReady)
+    private static async Task<Workbench> CrashAsync(
+        string point, int nth, bool isLarge, bool onePhase, bool expectReady)
     {
         Workbench bench = new();
         CrashScenario.LayOut(bench.Root);

@@ -45,7 +45,7 @@ public sealed class JournalTests
         Assert.Empty(bench.Warnings);
     }
 
-    /// <summary>The records are: the start, the image of a, two images of b with their ends, and the image of c.</summary>
+    /// <summary>The records are the start, a's image, two images of b with their ends, and c's image.</summary>
     [Theory]
     [InlineData(new[] { 1 }, "new a", "new c")]
     [InlineData(new[] { 2 }, "old a", "new c")]
@@ -54,7 +54,7 @@ public sealed class JournalTests
     [InlineData(new[] { 5 }, "new a", "new c")]
     [InlineData(new[] { 7 }, "new a", "old c")]
     [InlineData(new[] { 4, 5 }, "old a", "new c")]
-    public async Task A_damaged_record_costs_only_the_branches_that_it_leaves_in_doubt(int[] damaged, string a, string c)
+    public async Task A_damaged_record_costs_only_the_branches_that_it_may_hide(int[] damaged, string a, string c)
     {
         using Workbench bench = await Open();
         AtomicActionId first = await PrepareAsync(bench, "a", "new a"), ended = await PrepareAsync(bench, "b", "new b");

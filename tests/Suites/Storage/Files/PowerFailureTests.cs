@@ -5,8 +5,8 @@ using Ccr.Resources.Files.Tests.Support;
 namespace Ccr.Resources.Files.Tests;
 
 /// <summary>
-/// A real file system loses all unflushed writes, at each step and after each answer. Every answer that was given before
-/// still holds after the recovery.
+/// A real file system loses all unflushed writes, at each step and after each answer. Every answer that was given
+/// before still holds after the recovery.
 /// </summary>
 [Needs("root mkfs.ext4")]
 [Trait("Category", "Integration")]
@@ -40,7 +40,7 @@ public sealed class PowerFailureTests
         }
     }
 
-    /// <summary>Does what the manager would do after the restart, and returns whether the branch has committed.</summary>
+    /// <summary>Does what the manager does next, and returns whether the branch has committed.</summary>
     private static bool Finish(Workbench bench, BranchAnswer? answered, string order)
     {
         FoundState? found = bench.Store.Found().SingleOrDefault()?.State;

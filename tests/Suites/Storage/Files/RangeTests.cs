@@ -132,8 +132,9 @@ public sealed class RangeTests
         {
             byte[] part = Noise(random, random.Next(1_100));
             int kind = random.Next(8), at = kind == 0 ? 0 : kind < 3 ? content.Length : random.Next(7_000);
-            await bench.Do(
-                action, path, kind == 0 ? new ReplaceFile(part) : kind < 3 ? new AppendFile(part) : new WriteFile(at, part));
+            FileOperation call =
+                kind == 0 ? new ReplaceFile(part) : kind < 3 ? new AppendFile(part) : new WriteFile(at, part);
+            await bench.Do(action, path, call);
             content = kind == 0 ? part : [.. content, .. new byte[Math.Max(0, at + part.Length - content.Length)]];
             part.CopyTo(content, at);
             Assert.Equal(content, (await bench.Do(action, path, new ReadFile(false, 0, 20_000))).Content.ToArray());

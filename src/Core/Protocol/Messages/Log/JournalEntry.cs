@@ -10,6 +10,12 @@ internal sealed record JournalEntry(string Key, ReadOnlyMemory<byte> Value) : Lo
 {
     private protected override int Alternative => 10;
 
+    /// <inheritdoc/>
+    public bool Equals(JournalEntry? other) => Key == other?.Key && Value.Span.SequenceEqual(other.Value.Span);
+
+    /// <inheritdoc/>
+    public override int GetHashCode() => Value.Length;
+
     private protected override void WriteFields(BerWriter writer)
     {
         writer.WriteText(C0, Key);

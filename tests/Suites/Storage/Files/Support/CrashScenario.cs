@@ -79,7 +79,7 @@ internal static class CrashScenario
 
     internal static async Task WorkAsync(FileStore store, bool isLarge)
     {
-        foreach ((string path, string text) in After(isLarge).Where(one => one.Key is not ("other.txt" or "ranges.txt")))
+        foreach ((string path, string text) in After(isLarge).ExceptBy(["other.txt", "ranges.txt"], one => one.Key))
         {
             await AskAsync(store, path, new ReplaceFile(Encoding.UTF8.GetBytes(text)));
         }

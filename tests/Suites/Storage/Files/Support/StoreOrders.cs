@@ -6,7 +6,8 @@ namespace Ccr.Resources.Files.Tests.Support;
 /// <summary>The store's orders, waited for. They run on its own threads.</summary>
 internal static class StoreOrders
 {
-    internal static BranchAnswer Prepare(this FileStore store, AtomicActionId id, BranchId branch, ManagerIdentity by) =>
+    internal static BranchAnswer Prepare(
+        this FileStore store, AtomicActionId id, BranchId branch, ManagerIdentity by) =>
         store.PrepareAsync(id, branch, by).GetAwaiter().GetResult();
 
     internal static BranchAnswer Commit(this FileStore store, AtomicActionId id, BranchId branch, ManagerIdentity by) =>
