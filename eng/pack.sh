@@ -35,6 +35,8 @@ build() {
 
 packable() { grep -rl --include='*.csproj' '<IsPackable>true' "$@" 2>/dev/null | sort; }
 
+precompiler() { dotnet msbuild eng/Precompiler.proj -restore -nodeReuse:false -t:Compiler -getProperty:CompilerPath; }
+
 # publish RUNTIME: all programs around one copy of .NET, in $stage/RUNTIME.
 publish() {
   local folder=$stage/$1
@@ -47,6 +49,9 @@ publish() {
   rm -rf "$artifacts"/bin/*/"release_$1" "$folder"/*.xml
   rm -f "$folder/libcoreclrtraceptprovider.so" # optional, and linked with an LTTng that no distribution has any more
   [ "$1" = linux-x64 ] || rm -rf "$folder/jacket"
+  if [ "$1" = "$(dotnet msbuild eng/Precompiler.proj -getProperty:NETCoreSdkPortableRuntimeIdentifier)" ]; then
+    eng/pack/precompile.sh "$(precompiler)" "$folder" "$folder"
+  fi
   find "$folder" -type f -exec chmod 644 {} +
   find "$folder" -type f ! -name '*.*' -exec chmod 755 {} +
 }
@@ -132,7 +137,7 @@ for part; do
   echo "pack: $part ..." >&2
   case $part in
     nuget | src/*)
-      compiler=$(dotnet msbuild eng/Precompiler.proj -restore -nodeReuse:false -t:Compiler -getProperty:CompilerPath)
+      compiler=$(precompiler)
       packable "${part/#nuget/src}" | build pack "-p:PackageOutputPath=$made" "-p:CcrPrecompiler=$compiler"
       ;;
     deb) debian ;;

@@ -64,4 +64,13 @@ public sealed class ArchiveTests : IDisposable
 
         Assert.Equal("100\n", await File.ReadAllTextAsync(Path.Combine(_user.Home, "tokyo", "files", "alice")));
     }
+
+    [Fact]
+    public async Task The_programs_run_precompiled_code()
+    {
+        string archive = $"{await Checkout.PackAsync(Checkout.Programs)}/ccr-{Checkout.Version}-linux-x64.tar.gz";
+        await _user.In("ccr").RunAsync($"tar -xf '{archive}' --strip-components 1");
+
+        await Precompiled.AssertAsync(_user, "ccr");
+    }
 }

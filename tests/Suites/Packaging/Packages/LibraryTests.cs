@@ -124,6 +124,15 @@ public sealed class LibraryTests : IDisposable
         await SidecarScript.CommitAsync(_user.In(), "tools/ccr-sidecar");
     }
 
+    [Fact]
+    public async Task The_tools_run_precompiled_code()
+    {
+        await InstallToolsAsync();
+        await _user.In().RunAsync($"dotnet tool install --global ccr-sidecar --version {Checkout.Version}");
+
+        await Precompiled.AssertAsync(_user, "tools");
+    }
+
     private async Task InstallToolsAsync() => await _user.In().RunAsync($"""
         dotnet nuget add source '{await Checkout.PackAsync("nuget")}'
         {Manual.Commands(Manual.Start, "dotnet tool install")}
