@@ -7,7 +7,10 @@ namespace Ccr.Bench.Db;
 /// <summary>Ways to write one transaction take turns. Each has a process of its own, with default settings.</summary>
 internal sealed class CommitBenchmark(string name, string summary, params CommitBenchmark.Ratio[] ratios) : IBenchmark
 {
-    private const string Released = "released-";
+    private const string Released = "released-", Tuned = "tuned-";
+
+    /// <summary>What a tuned way adds to its connection strings.</summary>
+    private const string Tuning = "Max Auto Prepare=20;Auto Prepare Min Usages=2;No Reset On Close=true";
 
     /// <summary>The JIT compilers of a way have settled when they work for less than this share of a round.</summary>
     private const double SettledJitShare = 0.02;
@@ -21,6 +24,11 @@ internal sealed class CommitBenchmark(string name, string summary, params Commit
         new("ccr-run", "protocol", 0.92) { HasDetails = true, Row = "Two databases, against the protocol by hand" },
         new("ccr-run", "scope", 1.1) { Row = "Two databases, against plain Npgsql's scope" },
         new("ccr-scope", "scope", 1.0) { Row = "Two databases in a scope, against plain Npgsql's scope" },
+        new($"{Tuned}ccr-run", $"{Tuned}scope") { Row = "Two tuned databases, against plain Npgsql's scope" },
+        new($"{Tuned}ccr-run", $"{Tuned}blocking-scope")
+        {
+            Row = "Two tuned databases, against that scope with synchronous calls",
+        },
         new("ccr-run", "separate") { Row = "Two databases, against separate commits" });
 
     public static CommitBenchmark OneDatabase => new(
@@ -101,12 +109,16 @@ internal sealed class CommitBenchmark(string name, string summary, params Commit
             Math.Round(Stopwatch.GetElapsedTime(start).TotalSeconds), "s", null, null, null, true);
     }
 
-    internal static async Task<CommitWay> StartAsync(string way, ReplicaServers servers) => await CommitWay.StartAsync(
-        way.Replace(Released, "ccr-", StringComparison.Ordinal),
-        servers.All[0].TcpConnectionString(DbAddresses.Names[0]),
-        servers.All[1].TcpConnectionString(DbAddresses.Names[1]),
-        !way.StartsWith(Released, StringComparison.Ordinal) ? null : await ReleaseBuild.OfAsync(
-            ReleaseBuild.Last, "tests/Programs/CommitWays", "Ccr.CommitWays.dll", isCurrent: true));
+    internal static async Task<CommitWay> StartAsync(string way, ReplicaServers servers)
+    {
+        string more = way.StartsWith(Tuned, StringComparison.Ordinal) ? Tuning : "";
+        return await CommitWay.StartAsync(
+            way.Replace(Released, "ccr-", StringComparison.Ordinal).Replace(Tuned, "", StringComparison.Ordinal),
+            servers.All[0].TcpConnectionString(DbAddresses.Names[0], more),
+            servers.All[1].TcpConnectionString(DbAddresses.Names[1], more),
+            !way.StartsWith(Released, StringComparison.Ordinal) ? null : await ReleaseBuild.OfAsync(
+                ReleaseBuild.Last, "tests/Programs/CommitWays", "Ccr.CommitWays.dll", isCurrent: true));
+    }
 
     /// <summary>The first round only opens the connections. Every second one has the ways in reverse order.</summary>
     private static async Task<List<Dictionary<string, CommitTurn>>> RoundsAsync(

@@ -15,6 +15,7 @@ internal sealed class ByHand(string orders, string stock) : IAsyncDisposable
         "separate" => row => BothAsync(row, isAtomic: false),
         "protocol" => row => BothAsync(row, isAtomic: true),
         "scope" => ScopeAsync,
+        "blocking-scope" => BlockingScope,
         _ => throw new ArgumentException($"There is no way {way}.", nameof(way)),
     };
 
@@ -80,5 +81,18 @@ internal sealed class ByHand(string orders, string stock) : IAsyncDisposable
         }
 
         scope.Complete();
+    }
+
+    private Task BlockingScope(int row)
+    {
+        using TransactionScope scope = Work.NewScope();
+        foreach (NpgsqlDataSource database in (NpgsqlDataSource[])[_orders, _stock])
+        {
+            using NpgsqlConnection connection = database.OpenConnection();
+            Work.Update(connection, row);
+        }
+
+        scope.Complete();
+        return Task.CompletedTask;
     }
 }

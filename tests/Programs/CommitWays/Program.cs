@@ -4,6 +4,11 @@ using Ccr;
 using Ccr.CommitWays;
 
 (string way, string orders, string stock) = (args[0], args[1], args[2]);
+if (way.Contains("blocking", StringComparison.Ordinal))
+{
+    ThreadPool.SetMinThreads(workerThreads: 100, completionPortThreads: 1); // each client keeps a thread
+}
+
 if (way.EndsWith("call", StringComparison.Ordinal) || way.EndsWith("service", StringComparison.Ordinal))
 {
     await Services.RunAsync(way, orders, stock, new Uri(args[3]));

@@ -21,13 +21,25 @@ internal static class Work
 
     public static async Task UpdateAsync(DbConnection connection, int row)
     {
-        await using DbCommand update = connection.CreateCommand();
+        await using DbCommand update = UpdateOf(connection, row);
+        _ = await update.ExecuteNonQueryAsync() == 1 ? 0 : throw new InvalidOperationException($"No row {row}.");
+    }
+
+    public static void Update(DbConnection connection, int row)
+    {
+        using DbCommand update = UpdateOf(connection, row);
+        _ = update.ExecuteNonQuery() == 1 ? 0 : throw new InvalidOperationException($"No row {row}.");
+    }
+
+    private static DbCommand UpdateOf(DbConnection connection, int row)
+    {
+        DbCommand update = connection.CreateCommand();
         DbParameter id = update.CreateParameter();
         id.Value = row;
         update.Parameters.Add(id);
         update.CommandText = id is Npgsql.NpgsqlParameter
             ? "UPDATE account SET v = v + 1 WHERE id = $1"
             : "UPDATE account SET v = v + 1 WHERE id = ?";
-        _ = await update.ExecuteNonQueryAsync() == 1 ? 0 : throw new InvalidOperationException($"No row {row}.");
+        return update;
     }
 }
