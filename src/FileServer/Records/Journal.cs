@@ -36,10 +36,10 @@ internal sealed class Journal : IDisposable
         _log = FasterAtomicActionLog.Open(new LogOptions
         {
             Directory = directory,
-            Node = NodeName.Parse("files"),
+            Node = Owner,
             Program = "file Server",
             LimitBytes = LimitOctets,
-            Geometry = new LogGeometry(PageOctets, PageOctets),
+            Geometry = Geometry,
             WantedRoom = static live => RoomFor(live) + PageOctets,
             AllowVolatileDirectory = true,
             Time = time,
@@ -52,6 +52,11 @@ internal sealed class Journal : IDisposable
             Failed(reason);
         });
     }
+
+    /// <summary>What every journal has in the place of a node's name.</summary>
+    internal static NodeName Owner => NodeName.Parse("files");
+
+    internal static LogGeometry Geometry => new(PageOctets, PageOctets);
 
     /// <summary>Flushes so far, for tests and figures.</summary>
     internal long Forces => _writer.Forces;

@@ -28,7 +28,8 @@ internal sealed class JournalSalvage(StateFolder state, Action<string> warn)
         }
         catch (LogFailedException failure) when (failure.Damage is not null)
         {
-            // Without its identity the journal has no records. Without its high-water mark none is known to be lost.
+            // The high-water mark is damaged, so no record is known to be lost at the end. If the identity file is
+            // damaged too, there are no records.
         }
 
         state.FindImages(warn).ForEach(NoteFiles);
@@ -49,7 +50,10 @@ internal sealed class JournalSalvage(StateFolder state, Action<string> warn)
 
     private void Read(LogFiles files)
     {
-        if (LogIdentityFile.Read(files) is not { } identity)
+        LogIdentityFile? identity = HighWaterMark.IdentityOf(files) is { } log
+            ? new LogIdentityFile(log, Journal.Owner, Journal.Geometry)
+            : LogIdentityFile.Read(files);
+        if (identity is null)
         {
             return;
         }
@@ -112,8 +116,9 @@ internal sealed class JournalSalvage(StateFolder state, Action<string> warn)
         }
 
         string kept = state.KeepImage(image.Key, octets);
-        string text = $"The journal has lost records after the image of {image.Key}, so whether it was applied is "
-            + $"unknown. Its updates are kept in '{kept}'.";
+        string others = image.Entries.Count > 1 ? $" and {image.Entries.Count - 1} other files" : "";
+        string text = $"The journal has lost records after the image of {image.Key}, so whether it was applied to "
+            + $"'{image.Entries[0].Path}'{others} is unknown. Its updates are kept in '{kept}'.";
         warn(text);
         if (image.Decided)
         {

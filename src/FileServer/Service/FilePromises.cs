@@ -28,7 +28,8 @@ internal sealed class FilePromises : IDisposable
 
     /// <summary>Opens what the file Server of a node keeps; it must not run.</summary>
     /// <exception cref="IOException">It runs, or its folders cannot be used; the message is a sentence.</exception>
-    public static async Task<FilePromises> OpenAsync(NodeLayout layout, CancellationToken cancellationToken)
+    public static async Task<FilePromises> OpenAsync(
+        NodeLayout layout, Action<string> warn, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(layout);
         IDisposable claim = layout.Claim("files");
@@ -39,6 +40,7 @@ internal sealed class FilePromises : IDisposable
             {
                 Root = layout.FilesDirectory,
                 StateFolder = layout.FilesStateDirectory,
+                Warn = warn,
                 Failed = failures.Add,
             };
             FileStore store = await FileStore.OpenAsync(options, cancellationToken).ConfigureAwait(false);

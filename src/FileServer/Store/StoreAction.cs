@@ -223,8 +223,8 @@ internal sealed class StoreAction(AtomicActionId id)
         {
             throw new StoreRefusedException(
                 RefusalCode.Limit,
-                $"Transaction {Id} would change more than {FileLimits.BranchOctetsMax} bytes here: split it into "
-                + "several.");
+                $"The files that transaction {Id} changes here would have more than {FileLimits.BranchOctetsMax} bytes "
+                + "together: split it into several.");
         }
     }
 }

@@ -78,6 +78,14 @@ internal sealed class HighWaterMark : IDisposable
         return ReadSlot(octets, 0, null)?.Sequence > 0 || ReadSlot(octets, SlotStride, null)?.Sequence > 0;
     }
 
+    /// <summary>The log that a whole slot belongs to; null when there is no such slot.</summary>
+    internal static LogIdentity? IdentityOf(LogFiles files)
+    {
+        byte[] octets = files.Disk.Exists(files.HighWaterMark) ? files.Disk.ReadAll(files.HighWaterMark) : [];
+        int at = ReadSlot(octets, 0, null) is null ? SlotStride : 0;
+        return ReadSlot(octets, at, null) is null ? null : LogIdentity.Read(octets.AsSpan(at + 8, LogIdentity.Octets));
+    }
+
     /// <summary>Writes the next slot and forces it.</summary>
     internal void Write(long sequence, bool cleanStop)
     {

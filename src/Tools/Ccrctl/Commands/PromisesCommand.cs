@@ -42,7 +42,8 @@ internal static class PromisesCommand
         {
             try
             {
-                using FilePromises promises = await FilePromises.OpenAsync(context.Node(parse), cancellation);
+                using FilePromises promises = await FilePromises.OpenAsync(
+                    context.Node(parse), context.Terminal.Error.WriteLine, cancellation);
                 return parse.GetValue(id) is { } one
                     ? await EndAsync(context, parse, promises, one, parse.GetValue(commit), confirmation)
                     : List(context, parse, promises);

@@ -89,13 +89,13 @@ public sealed class JournalTests
 
         await bench.OpenAsync();
 
-        Assert.Contains("unknown", Assert.Single(bench.Store.Found()).DamageText);
+        Assert.Contains("applied to 'a' is unknown", Assert.Single(bench.Store.Found()).DamageText);
         Assert.Equal("old a", bench["a"]);
     }
 
     [Theory]
     [InlineData("", DoneOutcome.Hazard)]
-    [InlineData("identity", DoneOutcome.Hazard)]
+    [InlineData("identity", DoneOutcome.Committed)]
     [InlineData("records.00000000", DoneOutcome.Hazard)]
     [InlineData("witness", DoneOutcome.Committed)]
     public async Task A_missing_part_of_the_journal_is_never_a_silent_loss(string name, object outcome)

@@ -10,6 +10,7 @@ public sealed class PromisesTests : IDisposable
 {
     private const int Nobody = 65_534;
     private readonly NodeLayout _layout = new(Directory.CreateTempSubdirectory("ccr-promises-").FullName);
+    private readonly List<string> _warnings = [];
 
     public void Dispose() => Directory.Delete(_layout.Root, recursive: true);
 
@@ -20,7 +21,7 @@ public sealed class PromisesTests : IDisposable
         await PrepareAsync();
         new TestCommand("chown", "-R", $"{Nobody}", _layout.Root).Run();
 
-        using (FilePromises promises = await FilePromises.OpenAsync(_layout, default))
+        using (FilePromises promises = await FilePromises.OpenAsync(_layout, _warnings.Add, default))
         {
             Assert.Single(promises.All);
         }
@@ -35,12 +36,24 @@ public sealed class PromisesTests : IDisposable
     {
         await PrepareAsync();
         File.WriteAllText(Path.Combine(_layout.FilesDirectory, "a"), "intruder");
-        using FilePromises promises = await FilePromises.OpenAsync(_layout, default);
+        using FilePromises promises = await FilePromises.OpenAsync(_layout, _warnings.Add, default);
 
         IOException failure =
             await Assert.ThrowsAsync<IOException>(() => promises.EndAsync(CrashScenario.Action, commits: true));
 
         Assert.Contains("'a' was changed", failure.Message);
+    }
+
+    [Fact]
+    public async Task A_lost_journal_is_reported_beside_the_empty_list()
+    {
+        await PrepareAsync();
+        Directory.Delete(Path.Combine(_layout.FilesStateDirectory, "journal"), recursive: true);
+
+        using FilePromises promises = await FilePromises.OpenAsync(_layout, _warnings.Add, default);
+
+        Assert.Empty(promises.All);
+        Assert.Contains("is missing", _warnings[0]);
     }
 
     private async Task PrepareAsync()
