@@ -23,7 +23,7 @@ public sealed class ModuleParserTests
     [InlineData("CCR-Files", "Files-message", 3)]
     [InlineData("CCR-Backup", "Backup-message", 13)]
     [InlineData("CCR-Parts", "Parts-message", 10)]
-    [InlineData("CCR-Log", "Log-content", 10)]
+    [InlineData("CCR-Log", "Log-content", 11)]
     [InlineData("CCR", "CCR-APDUS", 15)]
     public void A_choice_has_all_its_alternatives(string module, string type, int count)
     {
