@@ -5,7 +5,7 @@ set "ROOT=%~dp0"
 set "COMMAND=%~1"
 if "%COMMAND%"=="" set "COMMAND=help"
 where dotnet >nul 2>nul || (
-  echo ccr: the .NET 10 SDK is missing: get it from https://dotnet.microsoft.com/download/dotnet/10.0 1>&2
+  echo ccr: the .NET 11 SDK is missing: get it from https://dotnet.microsoft.com/download/dotnet/11.0 1>&2
   exit /b 2
 )
 set "PROJECT="

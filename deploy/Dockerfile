@@ -1,6 +1,6 @@
 # ccr-node, ccr-sidecar and ccrctl.
 # In the root of the repository: docker build -f deploy/Dockerfile -t localhost/ccr:dev .
-FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
+FROM mcr.microsoft.com/dotnet/sdk:11.0 AS build
 # ARTEMIS has a part in C.
 RUN command -v gcc || { apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev make; }
 WORKDIR /source
@@ -10,7 +10,7 @@ RUN for project in Sidecar Ccrctl Node; do \
         -p:PublishReadyToRun=true || exit; \
     done && install -d -o 1654 -g 1654 /volume/data
 
-FROM mcr.microsoft.com/dotnet/aspnet:10.0
+FROM mcr.microsoft.com/dotnet/aspnet:11.0
 COPY --from=build /ccr /usr/lib/ccr
 COPY --from=build --chown=1654:1654 /volume /var/lib/ccr
 ENV PATH=/usr/lib/ccr:$PATH

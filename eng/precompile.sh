@@ -9,7 +9,7 @@ built=${1:?the folder that was built} copy=${2:?the folder for its copy}
 [ "$(uname -s)" = Linux ] || { echo "Precompiling needs Linux." && exit 1; } # and its Bash and GNU tools
 export kept=$copy.kept compiler runtime
 compiler=$(dotnet msbuild eng/Precompiler.proj -restore -nodeReuse:false -t:Compiler -getProperty:CompilerPath)
-runtime=$(dotnet --list-runtimes | sed -n 's:^Microsoft.NETCore.App \(10\.[^ ]*\) \[\(.*\)\]$:\2/\1:p' | tail -n 1)
+runtime=$(dotnet --list-runtimes | sed -n 's:^Microsoft.NETCore.App \(11\.[^ ]*\) \[\(.*\)\]$:\2/\1:p' | tail -n 1)
 
 # compile "CHECKSUM  FILE"
 compile() {

@@ -19,7 +19,7 @@ internal sealed class ShortProgramBenchmark : IBenchmark
         <Project Sdk="Microsoft.NET.Sdk">
           <PropertyGroup>
             <OutputType>Exe</OutputType>
-            <TargetFramework>net10.0</TargetFramework>
+            <TargetFramework>net11.0</TargetFramework>
             <ImplicitUsings>enable</ImplicitUsings>
             <InvariantGlobalization>true</InvariantGlobalization>
             <RestoreAdditionalProjectSources>feed</RestoreAdditionalProjectSources>

@@ -10,8 +10,8 @@ out=${CCR_ARTIFACTS:-$PWD/artifacts}/images
 mkdir -p "$out" && exec 9>"$out/lock" && flock 9
 dotnet=$(dirname "$(realpath "$(command -v dotnet)")")
 libraries=/usr/lib/$(uname -m)-linux-gnu
-sdk=mcr.microsoft.com/dotnet/sdk:10.0 runtime=mcr.microsoft.com/dotnet/aspnet:10.0
-aspnet=mcr.microsoft.com/dotnet/aspnet:10.0-noble-chiseled
+sdk=mcr.microsoft.com/dotnet/sdk:11.0 runtime=mcr.microsoft.com/dotnet/aspnet:11.0
+aspnet=mcr.microsoft.com/dotnet/aspnet:11.0-noble-chiseled
 
 # Buildah's mounts and the compiler's server end with each call.
 tool() {

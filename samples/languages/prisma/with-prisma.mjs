@@ -1,5 +1,5 @@
 // Prisma 7 keeps one client. Its pool hands out the connection of the current transaction.
-// Usage, with Node.js 22.18 or later: npx prisma generate && node with-prisma.mjs ID
+// Usage: npx prisma generate && node with-prisma.mjs ID
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { PrismaPg } from '@prisma/adapter-pg';
 import pg from 'pg';

@@ -24,7 +24,7 @@ internal sealed class NamedMember(string declaringType, MemberTypes kind, string
     private const BindingFlags Declared = BindingFlags.Instance | BindingFlags.Static | BindingFlags.Public
         | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
-    private Version? _since;
+    private Version? _since, _before;
 
     public string Name => name;
 
@@ -47,9 +47,17 @@ internal sealed class NamedMember(string declaringType, MemberTypes kind, string
         return this;
     }
 
+    /// <summary>Sets the first major version that has another member in its place.</summary>
+    public NamedMember Before(int major)
+    {
+        _before = new(major, 0, 0);
+        return this;
+    }
+
     public bool IsMissingFrom(Assembly library) =>
         (TypeIn(library) is not { } type || (kind != MemberTypes.TypeInfo && Search(type) is null))
-        && (_since is null || library.GetName().Version >= _since);
+        && (_since is null || library.GetName().Version >= _since)
+        && (_before is null || library.GetName().Version < _before);
 
     public Type? TypeIn(Assembly library) => library.GetType(TypeName);
 

@@ -28,7 +28,7 @@ public static class ReleaseBuild
           src/Services/Manager/*.csproj src/Services/Location/*.csproj src/Services/Files/*.csproj)" >programs.slnx
         CCR_ARTIFACTS=$PWD/artifacts dotnet build "${project:-programs.slnx}" -c Release -v q --nologo -m:1 \
           -nodeReuse:false -p:ShouldUnsetParentConfigurationAndPlatform=false \
-          -p:RunAnalyzers=false -p:TreatWarningsAsErrors=false -p:NuGetAudit=false 9>&-
+          -p:RunAnalyzers=false -p:TreatWarningsAsErrors=false -p:NuGetAudit=false -p:RollForward=Major 9>&-
         echo "$sources" >"./$project/built"
         """;
 

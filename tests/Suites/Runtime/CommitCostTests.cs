@@ -27,12 +27,6 @@ public sealed class CommitCostTests(Servers servers, ITestOutputHelper output) :
 
     private async Task CheckAsync(bool isMariaDb, params Cost[] limits)
     {
-        if (!isMariaDb)
-        {
-            MissingPrerequisiteException.ThrowIfAtLeast(
-                typeof(Npgsql.NpgsqlConnection), 11, "Ccr sends it no simple queries");
-        }
-
         Db[] databases = [await DatabaseAsync("orders", isMariaDb), await DatabaseAsync("stock", isMariaDb)];
         await Task.WhenAll(databases.Select(one => one.AskAsync(
             "CREATE TABLE account (id int PRIMARY KEY, v int); INSERT INTO account VALUES "

@@ -117,7 +117,7 @@ public sealed class SetupTests(Servers servers, ITestOutputHelper output) : Host
     {
         using IHost host = HostOf(services => services.AddCcr((container, _) => container.GetService<CcrRuntime>()));
         Assert.Contains(
-            Environment.Version.Major == 10 ? "needs Ccr" : "circular dependency", // a later container sees it first
+            "circular dependency",
             Assert.Throws<InvalidOperationException>(host.Services.GetService<CcrRuntime>).Message);
     }
 

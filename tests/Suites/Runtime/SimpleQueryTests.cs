@@ -88,7 +88,6 @@ public sealed class SimpleQueryTests(Servers servers, ITestOutputHelper output) 
     [Fact]
     public async Task Notices_and_large_rows_do_not_disturb_the_response()
     {
-        MissingPrerequisiteException.ThrowIfAtLeast(typeof(NpgsqlConnection), 11, "Ccr sends it no simple queries");
         await using NpgsqlConnection connection = await OpenAsync("SELECT 1");
         NpgsqlSession session = NpgsqlSession.Of(connection)!;
         CommitStatement[] queries =

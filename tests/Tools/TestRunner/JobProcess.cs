@@ -14,8 +14,7 @@ internal sealed class JobProcess(Checkout checkout, string results, int seed, bo
     /// <summary>A shell makes its background jobs ignore these signals. Only GNU's env has the option.</summary>
     private static readonly string[] DefaultSignals = ["env", "--default-signal=INT,QUIT"];
 
-    public static bool GainsFromPrecompiling(TestClass tests) =>
-        !UnprecompiledSuites.Contains(tests.Suite) && tests.Platform is not { HasOwnBuild: true };
+    public static bool GainsFromPrecompiling(TestClass tests) => !UnprecompiledSuites.Contains(tests.Suite);
 
     public async Task<JobResult> RunAsync(Job job)
     {
@@ -48,9 +47,7 @@ internal sealed class JobProcess(Checkout checkout, string results, int seed, bo
         return JobResult.Read(job, files, process.ExitCode, watch.Elapsed);
     }
 
-    private string BuildOf(TestClass tests) => tests.Platform is { HasOwnBuild: true } platform ? platform.Name
-        : hasPrecompiled && GainsFromPrecompiling(tests) ? "precompiled"
-        : "bin";
+    private string BuildOf(TestClass tests) => hasPrecompiled && GainsFromPrecompiling(tests) ? "precompiled" : "bin";
 
     private void SetEnvironment(IDictionary<string, string?> variables, Job job, string files)
     {

@@ -86,7 +86,7 @@ internal sealed class JobResult(Job job, TimeSpan elapsed)
         {
             (string name, string outcome) = (test.Attribute("testName")!.Value, test.Attribute("outcome")!.Value);
             bool isInapplicable = outcome == "NotExecuted" && TextOf(test, "Message").StartsWith(
-                job.First.Platform == Platform.Net11 ? "does not apply" : "needs Linux", StringComparison.Ordinal)
+                "needs Linux", StringComparison.Ordinal)
                 && (job.First.Platform is not null || !Platform.IsLinux);
             outcomes.Add((name.Split('(', '<')[0], outcome == "Passed" || isInapplicable));
             if (outcome == "Passed")

@@ -17,7 +17,7 @@ internal sealed class Options
           --group NAME   only this directory of tests/Suites, such as Runtime or Runtime/Store; may be repeated.
                          Without a tier it runs the quick and the integration tests
           --class NAME   only this class, such as OutboxTests; may be repeated
-          --on PLATFORM  only the tests that are repeated on net11, portable, debian13, postgresql13 or hosted
+          --on PLATFORM  only the tests that are repeated on portable, debian13, postgresql13 or hosted
           --record       writes the measured costs to tests/costs.tsv
           --list         prints the selected classes, and runs nothing
           --seed N       other seeds than the fixed ones; "random" draws N and prints it
@@ -68,7 +68,7 @@ internal sealed class Options
         if (options.Part is null && options.Tiers.Count == 0)
         {
             options.Tiers.UnionWith(
-                options.Platform is not null ? [Tier.Integration, Tier.Long]
+                options.Platform is not null ? [Tier.Long]
                 : options.Groups.Count + options.Classes.Count > 0 ? [Tier.Quick, Tier.Integration]
                 : [Tier.Quick]);
         }

@@ -62,6 +62,6 @@ internal static unsafe class NamedPipe
         error = Win32.Result(!pipe.IsInvalid);
         return pipe.IsInvalid
             ? null
-            : new NamedPipeClientStream(PipeDirection.InOut, isAsync: true, isConnected: true, pipe);
+            : new NamedPipeClientStream(PipeDirection.InOut, isAsync: true, pipe);
     }
 }

@@ -124,10 +124,11 @@ internal static class NpgsqlNames
     public static readonly LibraryUse Direct = Rows.Convenience(
         "[Sends a commit as simple queries](../internals/adr/0042-commits-as-simple-queries.md).",
         "Commits take more CPU time.",
-        Connector, Status, NoticeEvent, Notice, NoticeRoutine).OnlyWithMajors(8, 9, 10);
+        Connector, Status, NoticeEvent, Notice, NoticeRoutine).OnlyWithMajors(8, 9, 10, 11);
 
     public static readonly NamedMember
-        StartUserAction = Direct.Method(Session, "StartUserAction", "CancellationToken, Boolean"),
+        StartUserAction = Direct.Method(Session, "StartUserAction", "CancellationToken, Boolean").Before(11),
+        StartTimed = Direct.Method(Session, "StartUserAction", "CancellationToken, Boolean, Nullable`1").Since(11),
         Write = Direct.Method(Session, "WritePregenerated", "Byte[], Boolean, CancellationToken"),
         Flush = Direct.Method(Session, "Flush", "Boolean, CancellationToken"),
         ReadMessage = Direct.Method(Session, "ReadMessage", "Boolean, DataRowLoadingMode"),

@@ -23,16 +23,4 @@ public sealed class MissingPrerequisiteException : Exception
     /// <param name="purpose">What it needs Linux for, if the test's name does not say that.</param>
     public static MissingPrerequisiteException ForLinux(string? purpose = null) =>
         new(purpose is null ? NeedsLinux : $"{NeedsLinux} for {purpose}");
-
-    /// <summary>Skips a test that makes no sense with a later major version of a library.</summary>
-    /// <param name="type">A type of that library.</param>
-    /// <param name="major">The first such version.</param>
-    /// <param name="reason">What has changed in it.</param>
-    public static void ThrowIfAtLeast(Type type, int major, string reason)
-    {
-        if (type.Assembly.GetName() is var library && library.Version!.Major >= major)
-        {
-            throw new MissingPrerequisiteException($"does not apply to {library.Name} {major}: {reason}");
-        }
-    }
 }

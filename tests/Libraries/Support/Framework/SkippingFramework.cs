@@ -29,11 +29,8 @@ public sealed partial class SkippingFramework(IMessageSink diagnostics) : XunitT
     }
 
     /// <inheritdoc/>
-    /// <exception cref="InvalidOperationException">The run was meant for another version of .NET.</exception>
     protected override ITestFrameworkExecutor CreateExecutor(AssemblyName assemblyName) =>
-        Environment.GetEnvironmentVariable("CCR_TEST_RUNTIME") is { } wanted && wanted != $"{Environment.Version}"
-            ? throw new InvalidOperationException($"The tests run on .NET {Environment.Version}, and not on {wanted}.")
-            : new Executor(assemblyName, SourceInformationProvider, DiagnosticMessageSink);
+        new Executor(assemblyName, SourceInformationProvider, DiagnosticMessageSink);
 
     /// <summary>The sentence of Platform.RequireLinuxOrWindows.</summary>
     [GeneratedRegex("((?:A|The) [A-Za-z ]+) needs Linux or Windows: on this system")]

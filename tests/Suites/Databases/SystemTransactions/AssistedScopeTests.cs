@@ -1,4 +1,5 @@
 using System.Transactions;
+using Ccr.Client;
 using Ccr.Databases.Testing;
 using Ccr.Resources.Xa;
 using Npgsql;
@@ -32,25 +33,12 @@ public sealed class AssistedScopeTests(ScopeFixture fixture)
     }
 
     [Fact]
-    public async Task Plain_Npgsql_reports_a_failed_branch_as_committed()
-    {
-        MissingPrerequisiteException.ThrowIfAtLeast(typeof(NpgsqlConnection), 11, "it reports the failure");
-        int row = fixture.NewRow();
-        Task<TransactionStatus> ended = await SwallowAnErrorAsync(row, static () => { });
-        Assert.Equal(TransactionStatus.Committed, await ended); // npgsql#6641
-        Assert.True(await ScopeFixture.HasAsync(fixture.Orders, row));
-        Assert.False(await ScopeFixture.HasAsync(fixture.Stock, row));
-    }
-
-    [Fact]
     public async Task A_failed_branch_that_looks_prepared_is_refused()
     {
         int row = fixture.NewRow();
         TransactionAbortedException e = await Assert.ThrowsAsync<TransactionAbortedException>(
             () => SwallowAnErrorAsync(row, () => fixture.Ccr.Assist("orders", "stock")));
-        Assert.Contains(
-            typeof(NpgsqlConnection).Assembly.GetName().Version!.Major < 11 ? "2 connections are enlisted" : "25P02",
-            e.InnerException!.Message, StringComparison.Ordinal);
+        Assert.Contains("25P02", e.InnerException!.Message, StringComparison.Ordinal);
         await InsertableAsync(row);
     }
 
@@ -172,6 +160,7 @@ public sealed class AssistedScopeTests(ScopeFixture fixture)
         fixture.Ccr.Assist("orders", "stock");
         await InsertAsync(fixture.Orders, row);
         await InsertAsync(fixture.Stock, row);
+        AtomicAction action = fixture.Ccr.FindAction(Transaction.Current!)!;
         Transaction.Current!.EnlistVolatile(
             new Cache
             {
@@ -191,6 +180,9 @@ public sealed class AssistedScopeTests(ScopeFixture fixture)
         async Task<int> CrashAsync()
         {
             await fixture.Manager.CrashAsync();
+
+            // A request that is sent before that has an unknown outcome, and the scope would wait for the manager.
+            await Until.TrueAsync(() => action.State.Outcome is not null, "the Client has seen the connection end");
             return 0;
         }
     }

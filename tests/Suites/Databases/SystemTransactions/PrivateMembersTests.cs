@@ -12,8 +12,7 @@ public sealed class PrivateMembersTests
 
     private static readonly Assembly Driver = typeof(NpgsqlConnection).Assembly;
 
-    private static IEnumerable<LibraryUse> Rows =>
-        NameTable.Rows.Where(use => use != NpgsqlNames.Direct || use.IsTestedWith(Driver));
+    private static IEnumerable<LibraryUse> Rows => NameTable.Rows;
 
     [Fact]
     public void A_tested_runtime_needs_no_line() =>

@@ -28,14 +28,4 @@ public sealed class SourceTests
         using NpgsqlDataSource source = NpgsqlDataSource.Create($"Host=nowhere;{written}");
         Assert.Equal(isOn, DriverSettings.Of(source).IsOn("Enlist"));
     }
-
-    [Fact]
-    public void A_source_that_shares_its_sessions_is_refused_in_words()
-    {
-        MissingPrerequisiteException.ThrowIfAtLeast(typeof(NpgsqlDataSource), 11, "it has no multiplexing");
-        using DbDataSource source = NpgsqlDataSource.Create("Host=nowhere;Enlist=false;Multiplexing=true");
-        ArgumentException e = Assert.Throws<ArgumentException>(
-            () => new XaDatabase("orders", source, PostgreSqlDialect.Instance));
-        Assert.Contains("Multiplexing", e.Message, StringComparison.Ordinal);
-    }
 }

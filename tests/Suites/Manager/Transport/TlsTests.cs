@@ -96,7 +96,7 @@ public sealed class TlsTests : IDisposable
         RecordingSink server = Echo();
         await using FrameListener listener = Listen(_osaka, server);
 
-        // On .NET 11 the listener logs the caller's alert, and would throttle its next line.
+        // The listener logs the caller's alert, and would throttle its next line.
         await using FrameListener other = Listen(_osaka, server);
         IOException unknown = await Assert.ThrowsAsync<IOException>(() => CallAsync(other, kyoto));
         Assert.Contains("the certificate of 'osaka'", unknown.Message, StringComparison.Ordinal);
@@ -109,7 +109,7 @@ public sealed class TlsTests : IDisposable
             Assert.Contains("ccrctl node trust", await refused.ClosedAsync(), StringComparison.Ordinal);
         }
 
-        string logged = await LoggedAsync() + (Environment.Version.Major > 10 ? await LoggedAsync() : "");
+        string logged = await LoggedAsync() + await LoggedAsync();
         Assert.Contains("the certificate of 'kyoto'", logged, StringComparison.Ordinal);
         Assert.False(server.Opened.Task.IsCompleted);
 

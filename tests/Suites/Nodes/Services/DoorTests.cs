@@ -11,7 +11,7 @@ public sealed class DoorTests
         fresh.Write("src/Tools/Node/Ccr.Node.csproj", "<AssemblyName>ccr-node</AssemblyName>");
         fresh.Stand("dotnet", """
             case $1 in
-              --list-sdks) echo '10.0.100 [/usr/share/dotnet/sdk]' ;;
+              --list-sdks) echo '11.0.100 [/usr/share/dotnet/sdk]' ;;
               build)
                 echo once >>"$ROOT/builds"
                 read -r _ <"$ROOT/go"

@@ -49,7 +49,7 @@ public sealed class LibraryTests : IDisposable
         await InstallToolsAsync();
         string references = string.Concat(
             ids.Split(' ').Select(id => $"""<PackageReference Include="{id}" Version="{Checkout.Version}" />"""))
-            + """<PackageReference Include="Microsoft.Extensions.Hosting" Version="10.0.14" />""";
+            + """<PackageReference Include="Microsoft.Extensions.Hosting" Version="11.0.1" />""";
         string printed = await _user.Project("app", references, Program).RunAsync($"""
             ~/tools/ccr-node --node tokyo --data ~/tokyo >node.log &
             dotnet build -v q -o out {build}
@@ -66,7 +66,7 @@ public sealed class LibraryTests : IDisposable
     {
         string references = $"""
             <PackageReference Include="Ccr.Runtime" Version="{Checkout.Version}" />
-            <PackageReference Include="Npgsql" Version="10.0.3" />
+            <PackageReference Include="Npgsql" Version="11.0.0" />
             """;
         string printed = await _user.Project("app", references, "").RunAsync($"""
             dotnet nuget add source '{await Checkout.PackAsync("nuget")}'
@@ -94,25 +94,6 @@ public sealed class LibraryTests : IDisposable
             kill -9 %%; wait
             diff numbers <(seq $(wc -l <numbers))
             """);
-    }
-
-    [Fact]
-    public async Task The_tools_commit_where_only_the_next_runtime_is_installed()
-    {
-        await InstallToolsAsync();
-        string root = Path.GetDirectoryName((await NextRuntime.CommandAsync())[^1])!;
-        string printed = await _user.In().RunAsync($$"""
-            unset ${!DOTNET_ROLL_FORWARD*} ${!DOTNET_ROOT*}
-            export DOTNET_ROOT='{{root}}'
-            tools/ccr-node --node tokyo --data tokyo >node.log &
-            soon grep 'ccrctl --data .* status' node.log
-            grep libcoreclr /proc/$!/maps
-            tools/ccrctl --data tokyo run 'tokyo.files:alice write 100'
-            tools/ccrctl --data tokyo run 'tokyo.files:alice add 1'
-            """);
-
-        Assert.Contains($"/{NextRuntime.Version}/libcoreclr.so", printed, StringComparison.Ordinal);
-        Assert.Equal("101\n", await File.ReadAllTextAsync(Path.Combine(_user.Home, "tokyo", "files", "alice")));
     }
 
     [Fact]

@@ -4,28 +4,25 @@ namespace Ccr.Sidecar.Tests;
 [Trait("Category", "Long")]
 public sealed class SlowRecipeTests(Servers servers) : ClientTest(servers)
 {
-    /// <summary>Debian's Node.js is too old for Prisma 7.</summary>
-    private const string Node = "nodejs-22/bin/node";
-
     private const string Jdbc = "/usr/share/java/postgresql.jar";
     private const string Go = "/usr/bin/go", LibPq = "/usr/share/gocode/src/github.com/lib/pq/conn.go";
 
     private static string[] Java => [.. InTransaction, "java", "-cp", Jdbc];
 
     [Fact]
-    [Needs($"{Node} npm")]
+    [Needs("node npm")]
     public async Task The_recipe_for_Prisma_commits_all_or_nothing()
     {
         await GeneratePrismaClientAsync();
-        await AssertAllOrNothingAsync(Prerequisites.Find(Node), "prisma/with-prisma.mjs");
+        await AssertAllOrNothingAsync("node", "prisma/with-prisma.mjs");
     }
 
     [Fact]
-    [Needs($"{Node} npm")]
+    [Needs("node npm")]
     public async Task One_Prisma_client_keeps_concurrent_transactions_and_its_own_apart()
     {
         await GeneratePrismaClientAsync();
-        await RunAsync([Prerequisites.Find(Node), "prisma-transactions.mjs", Id]);
+        await RunAsync(["node", "prisma-transactions.mjs", Id]);
         Assert.Equal([$"{Id}-0", $"{Id}-2", $"{Id}-4"], await IdsAsync("orders", Id));
     }
 
@@ -51,7 +48,7 @@ public sealed class SlowRecipeTests(Servers servers) : ClientTest(servers)
     private async Task GeneratePrismaClientAsync()
     {
         await Folder.InstallNpmPackagesAsync("prisma");
-        TestCommand generate = Folder.Command(Prerequisites.Find(Node), "node_modules/.bin/prisma", "generate");
+        TestCommand generate = Folder.Command("node", "node_modules/.bin/prisma", "generate");
 
         // Prisma would look for updates, and download a program that only migrations use.
         generate.Environment["CHECKPOINT_DISABLE"] = "1";

@@ -6,7 +6,7 @@ namespace Ccr.Style.Tests;
 public sealed class SelectionTests
 {
     private static readonly Parts s_parts = new(
-        ["[ci]", "Core/Cheap # a class", "[nodes]", "Core", "Crashes", "[platforms]", "@net11", "@portable"]);
+        ["[ci]", "Core/Cheap # a class", "[nodes]", "Core", "Crashes", "[platforms]", "@portable"]);
 
     private static readonly Cost[] s_classes =
     [
@@ -20,7 +20,7 @@ public sealed class SelectionTests
     [InlineData("--quick --group Xa", "Quick")]
     [InlineData("--long --seed 7 --jobs 1", "Long")]
     [InlineData("--part nodes", "")]
-    [InlineData("--on net11", "Integration Long")]
+    [InlineData("--on portable", "Long")]
     public void The_command_line_selects_tiers(string line, string tiers) => Assert.Equal(
         tiers, string.Join(' ', Options.Parse(line.Split(' ', StringSplitOptions.RemoveEmptyEntries), g => g).Tiers));
 
@@ -39,8 +39,8 @@ public sealed class SelectionTests
     [InlineData("--ci", "Cheap Integration")]
     [InlineData("--part nodes", "Costly First")]
     [InlineData("--part nodes --class First", "First")]
-    [InlineData("--part platforms", "Quick@net11 Quick@portable")]
-    [InlineData("--long", "Cheap Costly First Quick@net11 Quick@portable")]
+    [InlineData("--part platforms", "Quick@portable")]
+    [InlineData("--long", "Cheap Costly First Quick@portable")]
     public void CI_and_the_parts_take_what_the_table_gives_them(string line, string runs) => Assert.Equal(
         runs,
         NamesOf(Selection.Of(Selection.WithRepetitions(s_classes), Options.Parse(line.Split(' '), g => g), s_parts)));
@@ -82,10 +82,11 @@ public sealed class SelectionTests
             In("Storage", Row("Log", Tier.Quick, 1)), Row("Other", Tier.Long, 1),
         ];
 
-        Cost[] repeated = [.. Platform.Net11.RowsFor(all)];
+        Platform platform = new("portable", tests => tests.Suite is "Crashes" or "Storage");
+        Cost[] repeated = [.. platform.RowsFor(all)];
 
         Assert.Equal(
-            [("Kills@net11", "platforms", 3.0), ("Log@net11", Parts.Ci, 1.0)],
+            [("Kills@portable", "platforms", 3.0), ("Log@portable", "platforms", 1.0)],
             repeated.Select(row => (row.Class.Name, s_parts.Of(row.Class), row.Minutes)));
         Assert.Equal(
             "FullyQualifiedName~Kills.&(Category!=Integration&Category!=Long|Category=Long)", repeated[0].Class.Filter);

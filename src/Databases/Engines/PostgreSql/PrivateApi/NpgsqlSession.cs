@@ -11,7 +11,7 @@ namespace Ccr.Resources.Xa;
 
 /// <summary>
 /// Sends the statements of a commit as simple queries on a physical connection of Npgsql, as Npgsql sends its own
-/// COMMIT (docs/internals/adr/0042). This uses private members of its versions 8 to 10. Only the connection's current
+/// COMMIT (docs/internals/adr/0042). This uses private members of its versions 8 to 11. Only the connection's current
 /// user may call it.
 /// </summary>
 internal abstract class NpgsqlSession : CommitSender
@@ -69,7 +69,8 @@ internal abstract class NpgsqlSession : CommitSender
     {
         try
         {
-            MethodInfo start = NpgsqlNames.StartUserAction.MethodIn(connector.GetType())!;
+            MethodInfo start = NpgsqlNames.StartTimed.MethodIn(connector.GetType())
+                ?? NpgsqlNames.StartUserAction.MethodIn(connector.GetType())!;
             MethodInfo read = NpgsqlNames.ReadMessage.MethodIn(connector.GetType())!;
             Type bound = typeof(Bound<,>).MakeGenericType([start.ReturnType, .. read.ReturnType.GenericTypeArguments]);
             return (NpgsqlSession?)Activator.CreateInstance(bound, connector, start, read);
@@ -88,8 +89,7 @@ internal abstract class NpgsqlSession : CommitSender
         private const byte Idle = (byte)'I', DataRow = (byte)'D', ReadyForQuery = (byte)'Z';
         private const int WholeRows = 0;
 
-        private readonly Func<CancellationToken, bool, TUse> _start =
-            start.CreateDelegate<Func<CancellationToken, bool, TUse>>(connector);
+        private readonly Func<CancellationToken, bool, TUse> _start = BindStart(start, connector);
 
         private readonly Func<bool, int, ValueTask<TMessage>> _read =
             read.CreateDelegate<Func<bool, int, ValueTask<TMessage>>>(connector);
@@ -155,6 +155,19 @@ internal abstract class NpgsqlSession : CommitSender
             }
 
             CommitWait.ThrowIfFailed(connection, error, isUnreplicated);
+        }
+
+        /// <summary>Npgsql 11 also takes a timeout. Null means the connection string's, as before.</summary>
+        private static Func<CancellationToken, bool, TUse> BindStart(MethodInfo method, object owner)
+        {
+            if (method.GetParameters().Length == 2)
+            {
+                return method.CreateDelegate<Func<CancellationToken, bool, TUse>>(owner);
+            }
+
+            Func<CancellationToken, bool, TimeSpan?, TUse> timed =
+                method.CreateDelegate<Func<CancellationToken, bool, TimeSpan?, TUse>>(owner);
+            return (cancel, cancelsAtServer) => timed(cancel, cancelsAtServer, null);
         }
     }
 

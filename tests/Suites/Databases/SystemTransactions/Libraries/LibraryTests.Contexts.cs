@@ -11,14 +11,7 @@ namespace Ccr.SystemTransactions.Tests;
 /// <content>EF Core contexts in pools, in inner scopes and in parallel, with each registration.</content>
 public sealed partial class LibraryTests
 {
-    private static MariaDbServerVersion MariaDb
-    {
-        get
-        {
-            MissingPrerequisiteException.ThrowIfAtLeast(typeof(DbContext), 11, "the MySQL provider is for version 10");
-            return new("10.5.0");
-        }
-    }
+    private static MariaDbServerVersion MariaDb => new("10.5.0");
 
     public enum Registration
     {

@@ -42,7 +42,7 @@ public sealed partial class ReleasedSampleTests : IDisposable
         await File.WriteAllTextAsync(PathOf("Directory.Build.props"), """
             <Project>
               <PropertyGroup>
-                <TargetFramework>net10.0</TargetFramework>
+                <TargetFramework>net11.0</TargetFramework>
                 <ImplicitUsings>enable</ImplicitUsings>
                 <Nullable>enable</Nullable>
                 <TreatWarningsAsErrors>true</TreatWarningsAsErrors>

@@ -3,14 +3,13 @@ using Ccr.Packages.FirstHour;
 
 namespace Ccr.Packages.Versions;
 
-/// <summary>The packages with other versions of Npgsql, EF Core and .NET than those that the other tests use.</summary>
+/// <summary>The packages with other versions of Npgsql and EF Core than those that the other tests use.</summary>
 [Trait("Category", "Long")]
 public sealed class VersionTests : IDisposable
 {
     private const string Provider = "Npgsql.EntityFrameworkCore.PostgreSQL";
     private const string Sales = "SELECT string_agg(id::text, ' ' ORDER BY id) FROM sales";
     private const string Prepared = "SELECT count(*) FROM pg_prepared_xacts";
-    private const string NextRuntime = "11.0.0";
 
     private readonly Newcomer _user = new();
 
@@ -25,7 +24,7 @@ public sealed class VersionTests : IDisposable
     {
         await BuildWorkerAsync(Reference(Provider, provider) + Reference("Pomelo.EntityFrameworkCore.MySql", pomelo));
         Assert.DoesNotContain("AspNetCore", await _user.In("app").RunAsync("cat out/app.runtimeconfig.json"));
-        Assert.Contains($".NET 10, Npgsql {major}, EF {major}\n", await CommitAndRecoverAsync());
+        Assert.Contains($".NET 11, Npgsql {major}, EF {major}\n", await CommitAndRecoverAsync());
 
         (int code, string printed) = await _user.In("app").TryAsync("Ccr__ServeAs=billing out/app recover");
         Assert.NotEqual(0, code);
@@ -40,21 +39,11 @@ public sealed class VersionTests : IDisposable
 
     [Fact]
     [Needs("mariadbd")]
-    public async Task Managed_and_assisted_mode_work_on_the_next_runtime()
+    public async Task A_worker_with_Npgsql_10_commits_and_recovers()
     {
-        const string Pack = "microsoft.netcore.app.runtime.linux-x64";
         await BuildWorkerAsync(
-            Reference(Provider, "10.0.0") + Reference("Microting.EntityFrameworkCore.MySql", "10.0.11")
-            + $"""<PackageDownload Include="{Pack}" Version="[{NextRuntime}]" />""");
-        await _user.In("dotnet").RunAsync($"""
-            pack=$NUGET_PACKAGES/{Pack}/{NextRuntime}/runtimes/linux-x64
-            mkdir -p host/fxr/{NextRuntime} shared/Microsoft.NETCore.App/{NextRuntime}
-            cp "$pack"/native/libhostfxr.so host/fxr/{NextRuntime}
-            cp "$pack"/native/* "$pack"/lib/*/* shared/Microsoft.NETCore.App/{NextRuntime}
-            """);
-        Assert.Contains(
-            ".NET 11, Npgsql 10, EF 10\n",
-            await CommitAndRecoverAsync($"DOTNET_ROOT_X64={_user.Home}/dotnet", "DOTNET_ROLL_FORWARD=Major"));
+            Reference(Provider, "10.0.4") + Reference("Microting.EntityFrameworkCore.MySql", "10.0.12"));
+        Assert.Contains(".NET 11, Npgsql 10, EF 10\n", await CommitAndRecoverAsync());
     }
 
     [Fact]
@@ -123,7 +112,7 @@ public sealed class VersionTests : IDisposable
         await Task.WhenAll(
             server.ExecuteAsync(Table, "orders"), server.ExecuteAsync(Table, "stock"), maria.ExecuteAsync(Table));
         Shell terminal = await ProjectAsync(
-            Reference("Ccr.Runtime") + Reference("Npgsql", "10.0.3") + Reference("Microsoft.Data.Sqlite", "10.0.14"),
+            Reference("Ccr.Runtime") + Reference("Npgsql", "11.0.0") + Reference("Microsoft.Data.Sqlite", "11.0.1"),
             await File.ReadAllTextAsync($"{ThisBuild.RepositoryRoot}tests/Programs/LookupApp/Program.cs"));
         Assert.DoesNotContain(": Ccr.Client.", await terminal.RunAsync( // the table causes no warning
             "dotnet publish -v q -o out -p:PublishTrimmed=true -p:TrimmerSingleWarn=false "
@@ -173,13 +162,13 @@ public sealed class VersionTests : IDisposable
     {
         Shell terminal = await ProjectAsync(
             Reference("Ccr.Runtime") + Reference("Ccr.EntityFrameworkCore")
-            + Reference("Microsoft.Extensions.Hosting", "10.0.14") + references,
+            + Reference("Microsoft.Extensions.Hosting", "11.0.1") + references,
             WorkerProgram.Text);
         await terminal.RunAsync("dotnet build -v q -o out -p:NuGetAudit=false"); // old versions, on purpose
     }
 
     /// <summary>Kills the worker between two commits, starts it again, and lets it work. Returns its output.</summary>
-    private async Task<string> CommitAndRecoverAsync(params string[] variables)
+    private async Task<string> CommitAndRecoverAsync()
     {
         await using PostgreSqlCluster server = await ShopAsync();
         await using MariaDbInstance audit = await MariaDbInstance.StartNewAsync();
@@ -192,7 +181,7 @@ public sealed class VersionTests : IDisposable
             $"ConnectionStrings__orders={server.TcpConnectionString("orders", $"Port={port}")}",
             $"ConnectionStrings__stock={server.TcpConnectionString("stock", $"Port={port}")}",
             $"ConnectionStrings__audit={audit.ConnectionString(more: "AllowUserVariables=true;UseAffectedRows=false")}",
-            "Logging__LogLevel__Default=Warning", .. variables,
+            "Logging__LogLevel__Default=Warning",
         ]);
 
         await trap.KillAsync(terminal, "exec out/app sell");
