@@ -85,6 +85,7 @@ internal sealed class WebServer(string setting, string url, RequestDelegate resp
         {
             endpoint.Use(Count);
             _ = hasPlainHttp2 ? endpoint.Use(PlainHttp2.Before) : null;
+            _ = Malformed is not null ? endpoint.Use(WatchedInput.Before) : null;
         });
 
         // The server behind the sidecar decides what is too long or too slow.

@@ -1,7 +1,5 @@
-using System.IO.Pipelines;
 using System.Text;
 using System.Text.RegularExpressions;
-using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Ccr.Sidecar;
@@ -38,19 +36,9 @@ internal sealed partial class MalformedCalls(OpenAttempts attempts) : IObserver<
     }
 
     /// <summary>Kestrel has stopped at the mistake, so the later headers are still in its input.</summary>
-    private static string? UnparsedToken(IFeatureCollection features)
-    {
-        PipeReader input = features.GetRequiredFeature<IConnectionTransportFeature>().Transport.Input;
-        input.CancelPendingRead(); // so that bytes which Kestrel has examined are returned again
-        if (!input.TryRead(out ReadResult read))
-        {
-            return null;
-        }
-
-        Match line = TokenLine().Match(Encoding.Latin1.GetString(read.Buffer));
-        input.AdvanceTo(read.Buffer.Start);
-        return line.Success ? line.Groups[1].Value : null;
-    }
+    private static string? UnparsedToken(IFeatureCollection features) =>
+        TokenLine().Match(Encoding.Latin1.GetString(features.GetRequiredFeature<WatchedInput>().Current))
+            is { Success: true } line ? line.Groups[1].Value : null;
 
     [GeneratedRegex($@"^{HttpMessages.TokenHeader}:[ \t]*(\w+)", RegexOptions.IgnoreCase | RegexOptions.Multiline)]
     private static partial Regex TokenLine();
