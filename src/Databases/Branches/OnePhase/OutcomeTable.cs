@@ -242,7 +242,8 @@ internal sealed partial class OutcomeTable(XaDatabase database, DecisionDialect 
             (command.Transaction, command.CommandTimeout) = (transaction, StatementSeconds);
             if (mode == BranchMode.ReadWrite)
             {
-                await command.ExecuteNonQueryAsync(cancel).ConfigureAwait(false);
+                await DriverSpans.StartOwn(command, cancel, static (own, stop) => own.ExecuteNonQueryAsync(stop))
+                    .ConfigureAwait(false);
                 await transaction.CommitAsync(CancellationToken.None).ConfigureAwait(false);
                 return [];
             }

@@ -42,7 +42,7 @@ internal sealed class CommitWait
             using ITimer? timer = seconds <= 0 ? null : TimeProvider.System.CreateTimer(
                 Close, wait, TimeSpan.FromSeconds(Math.Min(seconds, int.MaxValue / 1000)), Timeout.InfiniteTimeSpan);
             using CancellationTokenRegistration registration = cancel.UnsafeRegister(Close, wait);
-            await run().ConfigureAwait(false);
+            await DriverSpans.StartOwn(run, 0, static (own, _) => own()).ConfigureAwait(false);
         }
         catch (Exception) when (wait.HasClosed)
         {

@@ -111,7 +111,7 @@ internal sealed partial class PreparedQuery
     {
         _proposal!.Parameters[0].Value = Array.ConvertAll(votes, vote => vote.Action);
         _open = _connection!.BeginTransaction(IsolationLevel.ReadCommitted);
-        _response = _proposal.ExecuteReaderAsync();
+        _response = DriverSpans.StartOwn(_proposal, 0, static (own, _) => own.ExecuteReaderAsync());
     }
 
     /// <summary>
