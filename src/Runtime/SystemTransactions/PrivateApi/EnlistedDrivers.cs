@@ -132,9 +132,13 @@ internal static class EnlistedDrivers
             ? new TransactionAbortedException(explain(), reason)
             : reason);
 
-    /// <summary>When PREPARE fails, Npgsql may throw an error of its own cleanup instead of the server's.</summary>
+    /// <summary>
+    /// A standby rejects PREPARE as a write. Before version 11, Npgsql throws an error of its own cleanup instead of
+    /// the server's.
+    /// </summary>
     public static void ExplainAssistedFailure(Transaction transaction) => Known?.ReplaceReason(transaction, reason =>
-        reason is NotSupportedException or InvalidOperationException && reason.Source == "Npgsql"
+        reason is NotSupportedException or InvalidOperationException or DbException { SqlState: "25006" }
+            && reason.Source == "Npgsql"
             ? new TransactionAbortedException(
                 "A connection that Npgsql has enlisted could not prepare its transaction. A standby cannot do that: "
                 + "set Enlist=false in its connection string. With that setting, writes to a primary commit on their "
