@@ -60,6 +60,7 @@ internal static class DriverWrites
         }
 
         // Npgsql 10 shows the connection string only of a source that has neither a name nor an application name.
+        // MySqlConnector 3 never shows it.
         string settings = TextOf(span, "db.connection_string", "db.npgsql.data_source") ?? "";
         bool isEnlisting = sql.StartsWith("XA ", StringComparison.Ordinal); // MySqlConnector's own statements
         bool? writes = isEnlisting || StockScopes.TurnsEnlistingOff(settings) ? false : OutsideStatements.Writes(sql);

@@ -19,12 +19,10 @@ public sealed class RepeatedWriteTests(Servers servers, ITestOutputHelper output
 
     private int _attempts;
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_write_on_an_earlier_connection_fails_the_transaction_unless_it_is_declared(bool isMariaDb)
+    [Fact]
+    public async Task A_write_on_an_earlier_connection_fails_the_transaction_unless_it_is_declared()
     {
-        Db orders = await DatabaseAsync("orders", isMariaDb);
+        Db orders = await DatabaseAsync("orders");
         await using CcrRuntime ccr = await StartAsync([orders]);
         await using DbConnection own = await OpenAsync("true"), apart = await OpenAsync("false");
 
@@ -55,12 +53,33 @@ public sealed class RepeatedWriteTests(Servers servers, ITestOutputHelper output
 
         async Task<DbConnection> OpenAsync(string enlists)
         {
-            DbConnection connection = isMariaDb
-                ? new MySqlConnection($"{orders.Text};Pooling=false;AutoEnlist={enlists}")
-                : new NpgsqlConnection($"{orders.Text};Pooling=false;Enlist={enlists}");
+            DbConnection connection = new NpgsqlConnection($"{orders.Text};Pooling=false;Enlist={enlists}");
             await connection.OpenAsync();
             return connection;
         }
+    }
+
+    /// <summary>MySqlConnector 3 does not show whether a connection enlists.</summary>
+    [Fact]
+    public async Task A_write_on_an_earlier_MariaDB_connection_is_not_repeated_unless_it_is_declared()
+    {
+        Db orders = await DatabaseAsync("orders", isMariaDb: true);
+        await using CcrRuntime ccr = await StartAsync([orders]);
+        await using MySqlConnection own = new($"{orders.Text};Pooling=false;AutoEnlist=true");
+        await own.OpenAsync();
+
+        CcrRefusedException error =
+            await Assert.ThrowsAsync<CcrRefusedException>(() => RunTwiceAsync(ccr, () => own.ExecuteAsync(Insert)));
+        Assert.Equal((RefusalCode.EffectOutside, "1"), (error.Refusal.Code, await orders.AskAsync(Count)));
+
+        await RunTwiceAsync(ccr, async () =>
+        {
+            await own.ExecuteAsync("SELECT count(*), 'DELETE' FROM t");
+            using TransactionScope outside =
+                new(TransactionScopeOption.Suppress, TransactionScopeAsyncFlowOption.Enabled);
+            await own.ExecuteAsync(Insert);
+        });
+        Assert.Equal("3", await orders.AskAsync(Count));
     }
 
     [Fact]
