@@ -84,7 +84,8 @@ internal static class HiddenSettings
         });
     }
 
-    [Scenario("- north orders(sales=)")]
+    [Scenario("- - orders(sales=)")]
+    [Differs("- north orders(sales=)", DiffersAttribute.Tenants, "Npgsql 11 alone resets them")]
     public static async Task OpenNpgsql_passes_its_settings_to_the_next_connection_only(Shop shop)
     {
         await shop.StartAsync();

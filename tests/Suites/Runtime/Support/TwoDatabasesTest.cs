@@ -22,7 +22,8 @@ public abstract class TwoDatabasesTest(Servers servers, ITestOutputHelper output
                 string statements = $"{before}INSERT INTO t VALUES ({row})";
                 if (isAssisted)
                 {
-                    await using NpgsqlConnection own = new(one.Text);
+                    // Npgsql resets a closed connection before it prepares, which would undo the earlier statements.
+                    await using NpgsqlConnection own = new(one.Text + (before is "" ? "" : ";No Reset On Close=true"));
                     await own.OpenAsync();
                     await ExecuteAsync(own, statements);
                 }
