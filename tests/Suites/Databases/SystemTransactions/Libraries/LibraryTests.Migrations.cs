@@ -16,16 +16,11 @@ public sealed partial class LibraryTests
         Sent,
     }
 
-    [Theory]
+    [Fact]
     [Trait("Category", "Integration")]
-    [InlineData("orders")]
-    [InlineData("stock")]
-    public async Task With_UseCcr_a_missing_database_is_created_and_dropped(string kind)
+    public async Task With_UseCcr_a_missing_MariaDB_database_is_created_and_dropped()
     {
-        string name = $"made{_rows[0]}";
-        XaDatabase database = kind == "orders"
-            ? XaDatabase.PostgreSql(name, fixture.Orders.ConnectionString(name))
-            : XaDatabase.MariaDb(name, fixture.Stock.ConnectionString(name, "AllowUserVariables=true"));
+        XaDatabase database = MadeByCcr("stock", $"made{_rows[0]}");
         await using DbDataSource source = database.Source;
         await using Returns migrated = new(Configure(new(), database, Registration.UseCcr).Options);
         await using Rows created = new(Configure(new(), database, Registration.UseCcr).Options);

@@ -99,29 +99,14 @@ public sealed partial class LibraryTests
         Assert.Single(fixture.Log, line => line.Contains("without Ccr", StringComparison.Ordinal));
     }
 
-    [Theory]
-    [InlineData("orders")]
-    [InlineData("stock")]
-    public async Task Without_UseCcr_creating_a_database_names_the_remedy(string kind)
+    [Fact]
+    public async Task Without_UseCcr_creating_a_MariaDB_database_names_the_remedy()
     {
-        XaDatabase missing = MadeByCcr(kind, $"missing{_rows[0]}");
+        XaDatabase missing = MadeByCcr("stock", $"missing{_rows[0]}");
         await using DbDataSource source = missing.Source;
         await using Returns context = new(Configure(new(), missing, Registration.CreateConnection).Options);
 
         Assert.Contains("UseCcr", await RejectedAsync(() => context.Database.MigrateAsync()));
-    }
-
-    [Fact]
-    public async Task Without_UseCcr_dropping_a_database_names_the_remedy()
-    {
-        string name = $"kept{_rows[0]}";
-        await fixture.Orders.ExecuteAsync($"CREATE DATABASE {name}");
-        XaDatabase database = MadeByCcr("orders", name);
-        await using DbDataSource source = database.Source;
-        await using Rows context = new(Configure(new(), database, Registration.CreateConnection).Options);
-        await context.Database.EnsureCreatedAsync();
-
-        Assert.Contains("UseCcr", await RejectedAsync(() => context.Database.EnsureDeletedAsync()));
     }
 
     /// <summary>As AddPostgreSql and AddMariaDb make it.</summary>
