@@ -27,7 +27,8 @@ public sealed class BackgroundStatementTests(Servers servers, ITestOutputHelper 
         using ActivityListener listener = new()
         {
             ShouldListenTo = source => source.Name is "Npgsql" or "MySqlConnector",
-            Sample = (ref span) => samplesAll || span.Parent == default || span.Parent.TraceFlags != 0
+            Sample = (ref span) => samplesAll || span.Parent == default
+                || span.Parent.TraceFlags.HasFlag(ActivityTraceFlags.Recorded)
                 ? ActivitySamplingResult.AllDataAndRecorded
                 : ActivitySamplingResult.None,
             ActivityStopped = span => spans.Enqueue(string.Join(' ', span.TagObjects)),

@@ -5,6 +5,7 @@ using Ccr.Resources.Xa;
 using Dapper;
 using Microsoft.Data.Sqlite;
 using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Diagnostics;
 using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
@@ -18,7 +19,8 @@ public sealed class OnePhaseSqliteTests(Servers servers, ITestOutputHelper outpu
     {
         Db orders = await DatabaseAsync("orders");
         CcrRuntime ccr = await StartWithCartAsync([orders]);
-        DbContextOptions options = new DbContextOptionsBuilder().UseSqlite().UseCcr(ccr.Database("cart")).Options;
+        DbContextOptions options = new DbContextOptionsBuilder().UseSqlite().UseCcr(ccr.Database("cart"))
+            .ConfigureWarnings(warnings => warnings.Ignore(RelationalEventId.MigrationsNotFound)).Options;
         await using Shop shop = new(options);
         await SaveAsync(ccr, 0, "cart", "orders");
         Assert.True(await shop.Database.EnsureDeletedAsync());
