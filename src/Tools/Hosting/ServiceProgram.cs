@@ -115,7 +115,8 @@ internal static class ServiceProgram
         ServiceArguments arguments = ServiceArguments.Read(args, last.Section);
         if (arguments.Help || arguments.Version)
         {
-            await Console.Out.WriteLineAsync(arguments.Help ? Usage(program, last.Section, last.Options) : Version)
+            await Console.Out.WriteLineAsync(
+                arguments.Help ? Usage(program, last.Section, last.Options) : Version, CancellationToken.None)
                 .ConfigureAwait(false);
             return;
         }

@@ -52,7 +52,7 @@ root.SetAction(async (parse, cancellation) =>
     }
     catch (Exception wrong) when (wrong is FormatException or InvalidOperationException)
     {
-        await Console.Error.WriteLineAsync(wrong.Message);
+        await Console.Error.WriteLineAsync(wrong.Message, cancellation);
         return 2;
     }
 });
