@@ -4,7 +4,7 @@ namespace Ccr.Bench;
 
 /// <summary>A figure as docs/reference/FIGURES.md shows it. The figures with the same label share one row.</summary>
 /// <param name="Label">The first column of the row.</param>
-/// <param name="Text">The figure's part of the second column.</param>
+/// <param name="Text">The figure's column. A row has one for each number of clients.</param>
 internal sealed record PageCell(string Label, string Text)
 {
     private const string Same = "about the same";
@@ -26,7 +26,7 @@ internal sealed record PageCell(string Label, string Text)
     internal static IEnumerable<string> RowsOf(string benchmark, IEnumerable<Figure> figures) =>
         from cell in figures.Select(figure => figure.Cell).OfType<PageCell>()
         group cell.Text by cell.Label into row
-        select $"| {row.Key} | {(row.All(text => text == Same) ? Same : string.Join(", ", row))} | `{benchmark}` |";
+        select $"| {row.Key} | {string.Join(" | ", row)} | `{benchmark}` |";
 
     private static bool IsNearOne(double ratio) => Math.Round(Math.Abs(ratio - 1), 2) <= Noise;
 

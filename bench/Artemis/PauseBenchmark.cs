@@ -95,7 +95,7 @@ internal sealed class PauseBenchmark : IBenchmark
             string name = $"restart of 1 GiB to its first answer, {cache}, median of {rounds}";
             report.Add(Against(
                 name, Middle(restartMs), "ms", "reading the image into fresh memory", Middle(loadMs), 2)
-                .RatioInRow("Restart of 1 GiB from the page cache and from disk, against reading it into new memory"));
+                .RatioInRow($"Restart of 1 GiB with a {cache} page cache, against reading it into new memory"));
             report.Add(Compared(
                 name, Middle(restartMs), "ms", "reading it through one buffer, kept nowhere", Middle(readMs)));
         }

@@ -39,6 +39,7 @@ internal sealed class LanguagesBenchmark : IBenchmark
         report.Add(await WarmUpAsync(programs, cancellation));
         foreach ((string work, string[] sidecar, string[] dotNet) in s_works)
         {
+            string row = work == "service" ? "A database and a Python service" : "Two databases";
             foreach (int clients in (int[])[1, 16])
             {
                 string name = $"{work}, {DbFigures.Clients(clients)}";
@@ -46,9 +47,9 @@ internal sealed class LanguagesBenchmark : IBenchmark
                 List<Dictionary<string, LanguageTurn>> rounds =
                     await RoundsAsync(programs, work, clients, cancellation);
                 report.Add(Paired(name, rounds, "dotnet").AtLeast(clients == 1 ? TargetOfOne : TargetOfMany)
-                    .RatioInRow("Throughput, against Ccr in .NET"));
+                    .RatioInRow($"{row}, against Ccr in .NET"));
                 report.Add(Paired(name, rounds, "separate").WithoutTarget()
-                    .RatioInRow("Throughput, against separate commits"));
+                    .RatioInRow($"{row}, against separate commits"));
                 sidecar.Select(one => CpuTime(name, rounds, "sidecar", one))
                     .Concat(dotNet.Select(one => CpuTime(name, rounds, "dotnet", one))).ToList().ForEach(report.Add);
             }
@@ -59,7 +60,7 @@ internal sealed class LanguagesBenchmark : IBenchmark
             double megabytes = Math.Round(programs.PeakBytesOf(sidecar) / 1e6);
             report.Add(new Figure(
                 $"peak resident memory of {sidecar}", megabytes, "MB", null, null, null, true)
-                .ValueInRow("Peak memory of the caller's and the service's sidecar"));
+                .ValueInRow($"Peak memory of {sidecar}"));
         }
     }
 

@@ -44,7 +44,8 @@ internal sealed partial class OrdinaryBenchmark : IBenchmark
                         () => RateAsync(pooler.Port, script, clients));
                 }
 
-                report.Add(figure.AtLeast(Target).RatioInRow("Ordinary work, against PgBouncer in session mode"));
+                report.Add(figure.AtLeast(Target)
+                    .RatioInRow($"pgbench's `{script}` outside a transaction, against PgBouncer in session mode"));
             }
         }
     }

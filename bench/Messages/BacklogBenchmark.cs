@@ -43,7 +43,7 @@ internal sealed class BacklogBenchmark : IBenchmark
             string.Create(CultureInfo.InvariantCulture, $"{small} messages: {baseline:F1}"),
             Math.Round(value / baseline, 2), string.Create(CultureInfo.InvariantCulture, $"{target} or less"),
             value / baseline <= target)
-            .RatioInRow("Time and memory for a backlog of 1,000,000 messages, against 100,000");
+            .RatioInRow($"The {what} for a backlog of 1,000,000 messages, against 100,000");
     }
 
     private static async Task<(double Seconds, double Mebibytes)> DrainAsync(

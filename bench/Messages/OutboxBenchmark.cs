@@ -53,7 +53,7 @@ internal sealed class OutboxBenchmark : IBenchmark
             }
 
             report.Add(rate.AtLeast(0.9)
-                .RatioInRow("The outbox with 8 and 64 clients, against a transaction and then a confirmed publish"));
+                .RatioInRow("The outbox, against a transaction and then a confirmed publish"));
         }
 
         report.Add(await DelayAsync("median time from the commit to the consumer", load, cancellation));

@@ -131,7 +131,7 @@ internal sealed class TroubleBenchmark : IBenchmark
         }
 
         return rate.AtLeast(concurrency == 1 ? 0.5 : 0.8)
-            .RatioInRow("The consumer with a `Concurrency` of 1 and 8, against a handwritten one that prefetches");
+            .RatioInRow("The consumer, against a handwritten one that prefetches");
 
         async Task<double> RateAsync(bool isHosted)
         {

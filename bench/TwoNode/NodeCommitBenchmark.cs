@@ -29,7 +29,7 @@ internal sealed class NodeCommitBenchmark : IBenchmark
         report.Progress($"{Name}: warming up");
         await ccr.WarmUpAsync();
 
-        await CompareAsync("by hand", Target, "Throughput with 1, 8 and 64 clients, against the replacements by hand");
+        await CompareAsync("by hand", Target, "Two nodes, against the replacements by hand");
         disk.Delay(SlowFlushUs);
         await CompareAsync("by hand, both with 1 ms more", SlowTarget, "The same with 1 ms added to each flush");
         disk.Delay(0);
