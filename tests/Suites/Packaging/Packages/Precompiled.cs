@@ -13,6 +13,7 @@ internal static partial class Precompiled
     {
         await user.In().RunAsync($$"""
             export DOTNET_JitDisasmSummary=1
+            touch ccr-sidecar.jit # its help may compile no method at all
             DOTNET_JitStdOutFile=ccr-node.jit {{folder}}/ccr-node --node tokyo --data tokyo >node.log &
             soon grep 'ccrctl --data .* status' node.log
             DOTNET_JitStdOutFile=ccrctl.jit {{folder}}/ccrctl --data tokyo run 'tokyo.files:alice write 100'
