@@ -138,7 +138,8 @@ for part; do
   case $part in
     nuget | src/*)
       compiler=$(precompiler)
-      packable "${part/#nuget/src}" | build pack "-p:PackageOutputPath=$made" "-p:CcrPrecompiler=$compiler"
+      packable "${part/#nuget/src}" | build pack "-p:PackageOutputPath=$made" "-p:CcrPrecompiler=$compiler" \
+        "-p:DeterministicTimestamp=$SOURCE_DATE_EPOCH"
       ;;
     deb) debian ;;
     *) archive "$part" ;;

@@ -16,7 +16,7 @@ public sealed class CloneTests : IDisposable
         string[] parts = Checkout.IsSoak ? ["nuget", Checkout.Programs, "linux-arm64", "win-x64"] : ["nuget"];
         string[] here = [.. (await Task.WhenAll(parts.Select(Checkout.PackAsync))).SelectMany(Directory.GetFiles)];
 
-        // The soak packs everything. The small form has generated code, shared sources, a former ID and the jacket.
+        // The soak packs everything. The small form has one library and the jacket.
         await _user.In().RunAsync($"""
             umask 077
             git clone -q 'file://{Checkout.Root}' 'my ccr'
