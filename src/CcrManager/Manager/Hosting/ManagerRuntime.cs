@@ -33,6 +33,7 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
     private readonly TaskCompletionSource _maySpeak = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly LaneLogProxy _logSlot = new();
     private LogFeed? _feed;
+    private readonly TaskCompletionSource _recovered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly bool _isDeferred;
     private ITimer? _ticker;
     private bool _wasFull;
@@ -74,7 +75,10 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
             ? StartupPeers.Of(Self, [], [])
             : StartupPeers.Of(Self, saved, options.PeerAddresses().Keys.Except(book.Retired));
         _isDeferred = !_first.Heard.IsCompleted;
-        _lanes = new LaneSet(lanes, i => new LaneHost(i, MakeCore(parts, options, i, lanes), around));
+        _lanes = new LaneSet(lanes, i => new LaneHost(i, MakeCore(parts, options, i, lanes), around))
+        {
+            Recovered = _recovered.Task,
+        };
         _failure.Lanes = _lanes;
 
         ManagerState state = new(_home, _layout, _log, book, _first, _held, _trace);
@@ -252,6 +256,8 @@ internal sealed partial class ManagerRuntime : IAsyncDisposable
         {
             _lanes.PostAll(new LogForced(0)); // nothing is forced yet: it only wakes them
         }
+
+        _recovered.SetResult();
     }
 
     private ILaneCore MakeCore(ManagerParts parts, CcrManagerOptions options, int lane, int lanes)

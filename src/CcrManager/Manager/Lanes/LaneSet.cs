@@ -20,6 +20,9 @@ internal sealed class LaneSet : IDisposable
     /// <summary>How many lanes there are.</summary>
     public int Count => _lanes.Length;
 
+    /// <summary>Completes once the log's records come before any new query in each lane.</summary>
+    public Task Recovered { get; init; } = Task.CompletedTask;
+
     /// <summary>The lanes in order.</summary>
     public IReadOnlyList<LaneHost> All => _lanes;
 

@@ -15,6 +15,13 @@ internal static class LaneQuery
     public static void Ask<TResult>(
         LaneSet lanes, Func<LaneHost, ILaneCore, TResult> query, Action<TResult[]> completed)
     {
+        if (!lanes.Recovered.IsCompleted)
+        {
+            // Until then a lane looks empty, whatever the log holds.
+            lanes.Recovered.ConfigureAwait(false).GetAwaiter().OnCompleted(() => Ask(lanes, query, completed));
+            return;
+        }
+
         TResult[] results = new TResult[lanes.Count];
         int outstanding = lanes.Count;
         for (int i = 0; i < lanes.Count; i++)
