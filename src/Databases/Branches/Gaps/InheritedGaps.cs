@@ -25,6 +25,11 @@ internal sealed class InheritedGaps(XaDatabase database, GapTables tables)
         StandbyGap[] open = [.. stored.Where(one => one.IsOpen && one.PromotionsUntil(name, now) == 0)];
         StandbyGap[] earlier = [.. stored.Where(one => one.PromotionsUntil(name, now) > 0)];
         StandbyGap[] lost = [.. earlier.Where(one => !one.IsKeptBy(name, now))];
+        if (lost.Any(one => one.HasBegunIn(name, now)) && await FollowsShutdownAsync(now, cancel).ConfigureAwait(false))
+        {
+            lost = [.. lost.Where(one => !one.HasBegunIn(name, now))];
+        }
+
         StandbyGap[] over = [.. open.Where(one => IsOver(one, view))];
         (_before, _lostAtMs) = (view, lost is [] ? null : _lostAtMs ?? database.Time.NowMs());
         Watch.Inherited = lost is [_, ..] ? TextOfLoss(lost)
@@ -47,6 +52,16 @@ internal sealed class InheritedGaps(XaDatabase database, GapTables tables)
     }
 
     private static string SinceOf(StandbyGap[] gaps) => EndedBranches.TextOf(gaps.Min(one => one.Since));
+
+    private async Task<bool> FollowsShutdownAsync(ServerTimeline now, CancellationToken cancel)
+    {
+        bool follows = false;
+        return await tables.TryUseAsync(
+            database,
+            async (connection, limit) => follows = await database.TwoPhase!.Standbys!
+                .FollowsShutdownAsync(connection, now.Number - 1, limit).ConfigureAwait(false),
+            cancel).ConfigureAwait(false) && follows;
+    }
 
     private bool IsOver(StandbyGap gap, StandbyWatch.View view) => Watch.WhyLeftOut is null && (view.HasStandbys
         ? _before?.Reign == view.Reign && view.Confirmed >= _before.Flushed

@@ -20,17 +20,17 @@ internal sealed class OwnGap(XaDatabase database, GapTables tables)
     }
 
     /// <summary>Returns when a write that a standby lacks is covered by a stored gap. It never throws.</summary>
-    public Task CoverAsync(Reign reign, long position)
+    public Task CoverAsync(Reign reign, string life, long position)
     {
         lock (_lock)
         {
-            if (_entries.Find(one => one.Reign == reign) is not { } entry)
+            if (_entries.Find(one => one.Reign == reign && one.Life == life) is not { } entry)
             {
                 StandbyGap gap = StandbyGap.Open(
-                    database.Name, reign.Timeline, database.Time.GetUtcNow(),
-                    BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
+                    database.Name, reign.Timeline, database.Time.GetUtcNow(), position,
+                    RandomNumberGenerator.GetBytes(1)[0]);
                 Task written = tables.ChangeAsync(database, [gap], [], CancellationToken.None);
-                _entries.Add(entry = new(gap, reign, database.Standbys!.Latest!.Forgotten, written));
+                _entries.Add(entry = new(gap, reign, life, database.Standbys!.Latest!.Forgotten, written));
             }
 
             entry.Last = Math.Max(entry.Last, position);
@@ -76,7 +76,7 @@ internal sealed class OwnGap(XaDatabase database, GapTables tables)
         return others;
     }
 
-    private sealed record Entry(StandbyGap Gap, Reign Reign, int Forgotten, Task Written)
+    private sealed record Entry(StandbyGap Gap, Reign Reign, string Life, int Forgotten, Task Written)
     {
         /// <summary>A position behind the last commit that went on without a standby.</summary>
         public long Last { get; set; }

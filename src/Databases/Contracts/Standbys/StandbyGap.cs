@@ -13,7 +13,8 @@ namespace Ccr.Resources.Xa;
 /// <param name="Timeline">The last 8 bits of the timeline.</param>
 /// <param name="SinceSeconds">The Unix time of the first such commit.</param>
 /// <param name="End">
-/// While the gap is open, a set bit and a random number. Afterwards, an eighth of a WAL position behind its commits.
+/// While the gap is open: a set bit, a WAL position behind its first commit in KiB, and 7 random bits. Afterwards, an
+/// eighth of a WAL position behind its commits.
 /// </param>
 internal readonly record struct StandbyGap(ushort Server, byte Timeline, uint SinceSeconds, ulong End)
 {
@@ -22,7 +23,7 @@ internal readonly record struct StandbyGap(ushort Server, byte Timeline, uint Si
         + "AND '636731ff-ffff-ffff-ffff-ffffffffffff' AND NOT committed";
 
     private const ulong OpenBit = 1UL << 47;
-    private const int RecordAlignment = 8;
+    private const int RecordAlignment = 8, KiB = 1024, RandomBits = 7;
 
     public bool IsOpen => End >= OpenBit;
 
@@ -42,9 +43,10 @@ internal readonly record struct StandbyGap(ushort Server, byte Timeline, uint Si
         }
     }
 
-    public static StandbyGap Open(string database, ServerTimeline server, DateTimeOffset now, ulong random) => new(
+    public static StandbyGap Open(
+        string database, ServerTimeline server, DateTimeOffset now, long position, byte random) => new(
         HashOf(database, server), unchecked((byte)server.Number), (uint)now.ToUnixTimeSeconds(),
-        OpenBit | (random % OpenBit));
+        OpenBit | Math.Min((((ulong)position + KiB - 1) / KiB) << RandomBits, OpenBit - 1) | ((ulong)random >> 1));
 
     public static StandbyGap OfKey(Guid key)
     {
@@ -65,6 +67,13 @@ internal readonly record struct StandbyGap(ushort Server, byte Timeline, uint Si
     /// <summary>True if a promoted server has all commits of the gap. It reports only its last recovery.</summary>
     public bool IsKeptBy(string database, ServerTimeline now) =>
         !IsOpen && PromotionsUntil(database, now) == 1 && (ulong)now.Replayed / RecordAlignment >= End;
+
+    /// <summary>
+    /// True if a promoted server has the first commit of an open gap. A gap does not outlast a start of its server. So
+    /// a clean shutdown at the end of the replayed WAL proves that all its commits are there.
+    /// </summary>
+    public bool HasBegunIn(string database, ServerTimeline now) => IsOpen && PromotionsUntil(database, now) == 1
+        && (ulong)now.Replayed / KiB >= (End - OpenBit) >> RandomBits;
 
     private static ushort HashOf(string database, ServerTimeline server) =>
         unchecked((ushort)StableHash.Of64(Encoding.UTF8.GetBytes($"{server.System}/{database}")));

@@ -1,3 +1,4 @@
+using System.Data.Common;
 using System.Globalization;
 
 namespace Ccr.Resources.Xa;
@@ -31,6 +32,9 @@ internal abstract class StandbySql
     /// <param name="pauseMs">The server first waits so long.</param>
     /// <param name="hasPositions">False for a server that rejects <see cref="Timeline"/>.</param>
     public abstract string Reading(int pauseMs, bool hasPositions);
+
+    /// <summary>True if a promoted server shows that it has replayed a timeline up to a clean shutdown.</summary>
+    public abstract Task<bool> FollowsShutdownAsync(DbConnection connection, int timeline, CancellationToken cancel);
 }
 
 /// <summary>The history of a primary's log.</summary>

@@ -38,8 +38,11 @@ internal sealed partial class StandbyWatch(string database, StandbySql sql, Func
     /// <summary>The commits of the application, for the time after a failover.</summary>
     public EndedBranches Ended { get; } = new(database, time);
 
-    /// <summary>Stores a <see cref="StandbyGap"/> for a position, before a commit goes on without a standby.</summary>
-    public Func<Reign, long, Task>? Cover { get; set; }
+    /// <summary>
+    /// Stores a <see cref="StandbyGap"/> for a life of the server and a position, before a commit goes on without a
+    /// standby.
+    /// </summary>
+    public Func<Reign, string, long, Task>? Cover { get; set; }
 
     /// <summary>The last reading, if that is recent and has shown nothing to wait for.</summary>
     private View? Quiet => _view is { NeedsNoWait: true } view && time.NowMs() - view.AtMs < QuietMs ? view : null;
@@ -114,7 +117,7 @@ internal sealed partial class StandbyWatch(string database, StandbySql sql, Func
         Replication result = await AwaitAsync(query, senders, shares: true, cancel).ConfigureAwait(false);
         if (result is { IsComplete: false, Reign: { Timeline.Number: > 0 } reign } && Cover is { } cover)
         {
-            await cover(reign, result.Position).ConfigureAwait(false);
+            await cover(reign, StandbySql.LifeOf(senders), result.Position).ConfigureAwait(false);
         }
         else if (result.IsComplete && !_isAdvised)
         {

@@ -1,3 +1,4 @@
+using System.Data.Common;
 using System.Globalization;
 
 namespace Ccr.Resources.Xa;
@@ -52,6 +53,10 @@ internal sealed class PostgreSqlPositions : StandbySql
         CultureInfo.InvariantCulture,
         $"{AsLogin}{(pauseMs > 0 ? $", pg_catalog.pg_sleep({pauseMs} / 1000.0)" : "")}); "
         + $"{(hasPositions ? ReadingQuery : ReadingOf("0", "NULL", "0", ""))}");
+
+    public override async Task<bool> FollowsShutdownAsync(
+        DbConnection connection, int timeline, CancellationToken cancel) =>
+        (await PostgreSqlShutdown.ReadAsync(connection, cancel).ConfigureAwait(false))?.Timeline == timeline;
 
     private static string ReadingOf(string flushed, string slot, string position, string slots) => $"""
         SELECT concat_ws(chr(10), {PostgreSqlStandbys.Senders}, {flushed}, string_agg(line, chr(10))) FROM (

@@ -36,6 +36,41 @@ public sealed class StandbyGapTests(Servers servers, ITestOutputHelper output) :
         await HasRowsAsync(orders, "decisions", 0, Gaps);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_clean_switchover_is_no_damage_unless_the_old_primary_has_gone_on(bool goesOn)
+    {
+        Db[] databases = [await DatabaseAsync("orders"), await DatabaseAsync("stock", cluster: Primary)];
+        await FollowAsync();
+        await using (Worker killed = await StartProcessAsync(SettingsOf(databases)))
+        {
+            await GoesOnAsync(killed, 1, databases);
+            await CaughtUpAsync();
+            await (goesOn ? Primary.StopAsync() : Task.CompletedTask);
+            Link.Shut();
+            await (goesOn ? Primary.StartAsync() : Task.CompletedTask);
+            await GoesOnAsync(killed, 2, databases);
+            await killed.KillAsync();
+        }
+
+        await HasRowsAsync(databases[0], "decisions", 1, Gaps);
+        if (!goesOn)
+        {
+            await Primary.ExecuteAsync("CREATE TABLE later AS SELECT generate_series(1, 100)");
+            Link.Open();
+            await CaughtUpAsync();
+            await Primary.StopAsync();
+        }
+
+        await FailOverAsync();
+        await StartReplicaAsync(SettingsOf(databases));
+
+        Assert.Equal(!goesOn, await databases[1].HasAsync(2));
+        string health = await HealthAsync(LastReplica);
+        Assert.True(goesOn == health.Contains("A failover of stock", StringComparison.Ordinal), health);
+    }
+
     [Fact]
     public async Task A_restart_remembers_the_standby_until_it_has_caught_up()
     {
