@@ -23,7 +23,7 @@ public static class ReleaseBuild
         sources=$commit$([ -z "$current" ] || cat "$project"/*.cs | cksum)
         [ "$(cat "$copy/$project/built")" != "$sources" ] || exit 0
         [ -z "$current" ] || { rm -f "$copy/$project"/*.cs && cp "$project"/*.cs "$copy/$project"; }
-        . eng/compiler-settings.sh && cd "$copy"
+        . eng/compiler-settings.sh && cd "$copy" && rm -f global.json
         printf '<Solution>%s</Solution>' "$(printf '<Project Path="%s" />' src/Node/*.csproj src/Ccrctl/*.csproj \
           src/Services/Manager/*.csproj src/Services/Location/*.csproj src/Services/Files/*.csproj)" >programs.slnx
         CCR_ARTIFACTS=$PWD/artifacts dotnet build "${project:-programs.slnx}" -c Release -v q --nologo -m:1 \
