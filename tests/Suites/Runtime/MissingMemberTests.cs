@@ -74,8 +74,8 @@ public sealed class MissingMemberTests(Servers servers, ITestOutputHelper output
     }
 
     [Theory]
-    [InlineData(10, true)]
-    [InlineData(11, false)]
+    [InlineData(11, true)]
+    [InlineData(12, false)]
     public async Task Only_a_tested_major_version_of_Npgsql_gets_simple_queries(int major, bool isDirect)
     {
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
