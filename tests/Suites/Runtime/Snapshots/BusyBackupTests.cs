@@ -50,7 +50,7 @@ public sealed class BusyBackupTests(Servers servers, ITestOutputHelper output) :
         Db[] limited = [.. all.Select(one => one with { User = user })];
         string[] command = ["backup", Backup, .. all.Skip(2).SelectMany(one => (string[])["--with", one.Name])];
 
-        Assert.Contains("It needs 14 connections", await CcrctlAsync(ExitCodes.Refused, limited, command));
+        Assert.Contains("It needs 15 connections", await CcrctlAsync(ExitCodes.Refused, limited, command));
         await databases[0].AskAsync($"ALTER ROLE {user} CONNECTION LIMIT 20");
         await CcrctlAsync(ExitCodes.Done, limited, command);
 
@@ -135,11 +135,12 @@ public sealed class BusyBackupTests(Servers servers, ITestOutputHelper output) :
     {
         Db[] databases = await DatabasesAsync();
         await StartShopAsync(databases);
+        await StopReplicasAsync();
         string user = $"reader_{databases[0].Own}";
         await databases[0].AskAsync($"CREATE ROLE {user} LOGIN IN ROLE pg_read_all_data");
+        await databases[1].AskAsync($"GRANT DELETE ON ccr.decisions TO {user}"); // for the lock that pauses commits
         await CcrctlAsync(ExitCodes.Done, databases, "backup", $"{Backup}2");
         await CcrctlAsync(ExitCodes.Done, [databases[0], databases[1] with { User = user }], "backup", Backup);
-        await StopReplicasAsync();
         Db[] restored = await RestoreAsync(Backup, "orders", "stock");
         Db[] mixed = [(await RestoreAsync($"{Backup}2", "orders"))[0], restored[1]];
 
