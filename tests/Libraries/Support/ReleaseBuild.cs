@@ -14,15 +14,22 @@ public static class ReleaseBuild
     /// <summary>The second 0.2.0, whose jacket is in stored checkpoints.</summary>
     public const string Third = "53056bd";
 
+    /// <summary>The source of the working tree, in place of a commit's.</summary>
+    public const string Current = "current";
+
     // Several processes share one build. The output goes to a file, because the compiler server would keep a pipe open.
     private const string Script = """
-        commit=$1 copy=$2 project=$3 current=$4
+        commit=$1 copy=$2 project=$3 source=$4
         git cat-file -e "$commit^{commit}" || exit 99
         mkdir -p "$copy" && exec 9>"$copy/lock" && flock 9 && exec >>"$copy/build.log" 2>&1
         [ -f "$copy/unpacked" ] || { git archive "$commit" | tar -x -C "$copy" && touch "$copy/unpacked"; }
-        sources=$commit$([ -z "$current" ] || cat "$project"/*.cs | cksum)
+        sources=$commit$source$([ "$source" != current ] || cat "$project"/*.cs | cksum)
         [ "$(cat "$copy/$project/built")" != "$sources" ] || exit 0
-        [ -z "$current" ] || { rm -f "$copy/$project"/*.cs && cp "$project"/*.cs "$copy/$project"; }
+        [ -z "$source" ] || rm -f "$copy/$project"/*.cs
+        case $source in
+          current) cp "$project"/*.cs "$copy/$project" ;;
+          ?*) git archive "$source" "$project/*.cs" | tar -xm -C "$copy" ;;
+        esac
         . eng/compiler-settings.sh && cd "$copy" && rm -f global.json
         printf '<Solution>%s</Solution>' "$(printf '<Project Path="%s" />' src/Node/*.csproj src/Ccrctl/*.csproj \
           src/Services/Manager/*.csproj src/Services/Location/*.csproj src/Services/Files/*.csproj)" >programs.slnx
@@ -36,23 +43,23 @@ public static class ReleaseBuild
     /// <param name="commit">The release.</param>
     /// <param name="project">The project's directory: "src/Node".</param>
     /// <param name="assembly">The file that it builds.</param>
-    /// <param name="isCurrent">True: the program's current source, with the project of the release.</param>
-    public static async Task<string> OfAsync(string commit, string project, string assembly, bool isCurrent = false)
+    /// <param name="source">Another commit, or <see cref="Current"/>, for the program's own source files.</param>
+    public static async Task<string> OfAsync(string commit, string project, string assembly, string source = "")
     {
-        string copy = await BuildAsync(commit, project, isCurrent);
+        string copy = await BuildAsync(commit, project, source);
         string name = Path.GetFileNameWithoutExtension(Directory.GetFiles(Path.Combine(copy, project), "*.csproj")[0]);
         return Path.Combine(copy, "artifacts", "bin", name, "release", assembly);
     }
 
     /// <summary>Builds ccr-node, ccrctl and the services. Returns the directory of all projects' outputs.</summary>
     public static async Task<string> ProgramsOfAsync(string commit) =>
-        Path.Combine(await BuildAsync(commit, project: "", isCurrent: false), "artifacts", "bin");
+        Path.Combine(await BuildAsync(commit, project: "", source: ""), "artifacts", "bin");
 
-    private static async Task<string> BuildAsync(string commit, string project, bool isCurrent)
+    private static async Task<string> BuildAsync(string commit, string project, string source)
     {
         string copy = Path.Combine(ThisBuild.Artifacts, "releases", $"{commit}-checkout");
         using Process shell = Process.Start(
-            new ProcessStartInfo("sh", ["-ec", Script, "sh", commit, copy, project, isCurrent ? "yes" : ""])
+            new ProcessStartInfo("sh", ["-ec", Script, "sh", commit, copy, project, source])
             {
                 WorkingDirectory = ThisBuild.RepositoryRoot,
             })!;

@@ -65,7 +65,7 @@ public sealed class MixedReleaseServiceTests(World world, ITestOutputHelper outp
     private async Task<Uri> StartReleaseAsync(string[] settings)
     {
         string program = await ReleaseBuild.OfAsync(
-            ReleaseBuild.Last, "tests/Programs/HttpWorker", "Ccr.HttpWorker.dll", isCurrent: true);
+            ReleaseBuild.Last, "tests/Programs/HttpWorker", "Ccr.HttpWorker.dll", ReleaseBuild.Current);
         TestCommand command = new(["dotnet", program, "replica", "never", .. settings]);
         return new Uri(await Keep(new Child(command.Start())).LineAsync());
     }

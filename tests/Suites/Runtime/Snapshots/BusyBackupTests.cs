@@ -13,6 +13,9 @@ public sealed class BusyBackupTests(Servers servers, ITestOutputHelper output) :
 {
     private const string Dumping = "SELECT count(*) FROM pg_stat_activity WHERE application_name LIKE 'pg_dump %'";
 
+    /// <summary>A tenant's database usually has no such table. The backup's ID is then the name of a schema.</summary>
+    private const string DropDecisions = "DROP TABLE ccr.decisions";
+
     [Theory]
     [InlineData("TRUNCATE t; INSERT INTO t VALUES (1)")]
     [InlineData("ALTER TABLE t RENAME TO old; CREATE TABLE t AS SELECT * FROM old")]
@@ -113,6 +116,7 @@ public sealed class BusyBackupTests(Servers servers, ITestOutputHelper output) :
         CcrRuntime ccr = await StartShopAsync(databases);
         await (hasDecisions ? WarmUpAsync(ccr, databases[1], databases[0]) : Task.CompletedTask);
         await StopReplicasAsync();
+        await (hasDecisions ? Task.CompletedTask : databases[1].AskAsync(DropDecisions));
         string[] backups = [Backup, $"{Backup}2"];
 
         await Task.WhenAll(backups.Select(one => CcrctlAsync(ExitCodes.Done, databases, "backup", one)));
@@ -136,9 +140,9 @@ public sealed class BusyBackupTests(Servers servers, ITestOutputHelper output) :
         Db[] databases = await DatabasesAsync();
         await StartShopAsync(databases);
         await StopReplicasAsync();
+        await databases[1].AskAsync(DropDecisions);
         string user = $"reader_{databases[0].Own}";
         await databases[0].AskAsync($"CREATE ROLE {user} LOGIN IN ROLE pg_read_all_data");
-        await databases[1].AskAsync($"GRANT DELETE ON ccr.decisions TO {user}"); // for the lock that pauses commits
         await CcrctlAsync(ExitCodes.Done, databases, "backup", $"{Backup}2");
         await CcrctlAsync(ExitCodes.Done, [databases[0], databases[1] with { User = user }], "backup", Backup);
         Db[] restored = await RestoreAsync(Backup, "orders", "stock");

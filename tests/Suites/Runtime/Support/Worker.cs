@@ -17,9 +17,12 @@ public sealed class Worker : IAsyncDisposable
 
     public static string[] Command => ["dotnet", Path.Combine(AppContext.BaseDirectory, "Ccr.HostingWorker.dll")];
 
-    /// <summary>The same program with the libraries of a release.</summary>
+    /// <summary>The program of the last release, which also builds with the libraries of earlier ones.</summary>
     public static async Task<string[]> CommandOfAsync(string release) =>
-        ["dotnet", await ReleaseBuild.OfAsync(release, "tests/Programs/HostingWorker", "Ccr.HostingWorker.dll", true)];
+    [
+        "dotnet",
+        await ReleaseBuild.OfAsync(release, "tests/Programs/HostingWorker", "Ccr.HostingWorker.dll", ReleaseBuild.Last),
+    ];
 
     public static Task<Worker> StartAsync(
         IEnumerable<string> settings, params (string Name, string Value)[] environment) =>
