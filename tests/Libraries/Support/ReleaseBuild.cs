@@ -18,6 +18,7 @@ public static class ReleaseBuild
     public const string Current = "current";
 
     // Several processes share one build. The output goes to a file, because the compiler server would keep a pipe open.
+    // Releases up to 0.4.0 open regular files with O_NONBLOCK, so .NET 11 would ignore the offsets of their reads.
     private const string Script = """
         commit=$1 copy=$2 project=$3 source=$4
         git cat-file -e "$commit^{commit}" || exit 99
@@ -30,6 +31,8 @@ public static class ReleaseBuild
           current) cp "$project"/*.cs "$copy/$project" ;;
           ?*) git archive "$source" "$project/*.cs" | tar -xm -C "$copy" ;;
         esac
+        git merge-base --is-ancestor c6e6785d "$commit" ||
+          find "$copy/src" -name 'Libc*.cs' -exec sed -i 's/OpenNonBlocking = 0x800/OpenNonBlocking = 0/' {} +
         . eng/compiler-settings.sh && cd "$copy" && rm -f global.json
         printf '<Solution>%s</Solution>' "$(printf '<Project Path="%s" />' src/Node/*.csproj src/Ccrctl/*.csproj \
           src/Services/Manager/*.csproj src/Services/Location/*.csproj src/Services/Files/*.csproj)" >programs.slnx
