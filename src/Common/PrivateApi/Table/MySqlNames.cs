@@ -10,6 +10,8 @@ internal static class MySqlNames
 {
     private const string Connection = "MySqlConnector.MySqlConnection, MySqlConnector";
     private const string Source = "MySqlConnector.MySqlDataSource, MySqlConnector";
+    private const string ConnectionPool = "MySqlConnector.Core.ConnectionPool, MySqlConnector";
+    private const string ServerSession = "MySqlConnector.Core.ServerSession, MySqlConnector";
     private const string Error = "MySqlConnector.MySqlException, MySqlConnector";
     private const string OracleConnection = "MySql.Data.MySqlClient.MySqlConnection, MySql.Data";
 
@@ -42,12 +44,23 @@ internal static class MySqlNames
     public static readonly NamedMember EnlistedConnection = Readers.Property(
         "MySqlConnector.Core.EnlistedTransactionBase, MySqlConnector", "Connection", "MySqlConnection");
 
+    public static readonly LibraryUse OptOuts = Rows.Guarantee(
+        "Finds the pool of a session, to see whether its connection string turns enlistment off.",
+        "A write on such a connection can fail the transaction, unless it is under Suppress.");
+
+    public static readonly NamedMember
+        AllPools = OptOuts.Field(ConnectionPool, "s_allPools", "List`1").Since(3),
+        LeasedSessions = OptOuts.Field(ConnectionPool, "m_leasedSessions", "Dictionary`2").Since(3),
+        PoolSettings = OptOuts.Property(ConnectionPool, "ConnectionSettings").Since(3),
+        AutoEnlist = OptOuts.Property("MySqlConnector.Core.ConnectionSettings, MySqlConnector", "AutoEnlist").Since(3),
+        SpanTags = OptOuts.Property(ServerSession, "ActivityTags").Since(3);
+
     public static readonly LibraryUse Timeouts = Rows.Convenience(
         "Closes the socket of a commit that has timed out.", "A commit that hangs waits for the server.");
 
     public static readonly NamedMember
         Session = Timeouts.Field(Connection, "m_session"),
-        Socket = Timeouts.Field("MySqlConnector.Core.ServerSession, MySqlConnector", "m_socket", "Socket");
+        Socket = Timeouts.Field(ServerSession, "m_socket", "Socket");
 
     public static readonly LibraryUse Clearing = Rows.Guarantee(
         "Clears a pool, so that a session with a prepared branch is not reset.",
@@ -56,8 +69,7 @@ internal static class MySqlNames
     public static readonly NamedMember
         DataSource = Clearing.Field(Connection, "m_dataSource"),
         Pool = Clearing.Property(Source, "Pool"),
-        Clear = Clearing.Method(
-            "MySqlConnector.Core.ConnectionPool, MySqlConnector", "ClearAsync", "IOBehavior, CancellationToken"),
+        Clear = Clearing.Method(ConnectionPool, "ClearAsync", "IOBehavior, CancellationToken"),
         Asynchronous = Clearing.Field(
             "MySqlConnector.Protocol.Serialization.IOBehavior, MySqlConnector", "Asynchronous"),
         ClearPool = Clearing.Method(Connection, "ClearPool");

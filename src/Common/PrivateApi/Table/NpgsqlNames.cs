@@ -16,6 +16,7 @@ internal static class NpgsqlNames
     private const string Source = "Npgsql.NpgsqlDataSource, Npgsql", Builder = "Npgsql.NpgsqlDataSourceBuilder, Npgsql";
     private const string SourceOptions = "Npgsql.NpgsqlDataSourceConfiguration, Npgsql";
     private const string Keywords = "Npgsql.NpgsqlConnectionStringBuilder, Npgsql";
+    private const string Reporter = "Npgsql.MetricsReporter, Npgsql";
     private const string Tracing = "Npgsql.NpgsqlTracingOptionsBuilder, Npgsql";
 
     public static readonly List<LibraryUse> Rows = [];
@@ -81,6 +82,16 @@ internal static class NpgsqlNames
         "While one is enlisted, a write on another connection is not seen.", EnlistedConnector);
 
     public static readonly NamedMember Backend = Writes.Property(Session, "BackendProcessId", "Int32");
+
+    public static readonly LibraryUse OptOuts = Rows.Guarantee(
+        "Finds the pool of a session, to see whether its connection string turns enlistment off.",
+        "A write on such a connection can fail the transaction, unless it is under Suppress.", Backend);
+
+    public static readonly NamedMember
+        Reporters = OptOuts.Field(Reporter, "Reporters", "List`1").Since(10),
+        ReportedSource = OptOuts.Field(Reporter, "_dataSource", "NpgsqlDataSource").Since(10),
+        SourceName = OptOuts.Property(Source, "Name", "String").Since(10),
+        PooledSessions = OptOuts.Field("Npgsql.PoolingDataSource, Npgsql", "Connectors", "NpgsqlConnector[]").Since(10);
 
     public static readonly LibraryUse Votes = Rows.Convenience(
         "Votes for an enlisted connection that has failed.",

@@ -19,25 +19,36 @@ internal static class DriverWrites
 
     private static readonly ConditionalWeakTable<XaDatabase, Place> Places = [];
 
+    /// <summary>The tags that the driver has passed for the span which this thread is starting.</summary>
+    [ThreadStatic]
+    private static object? s_initialTags;
+
     /// <summary>Starts to listen, for the rest of the process.</summary>
     public static void Watch() => ActivitySource.AddActivityListener(new ActivityListener
     {
         ShouldListenTo = static source => source is { Name: Npgsql or MySqlConnector, Version.Length: > 0 },
-        Sample = static (ref options) => Watched(options.Source, options.Name) is null
-            ? ActivitySamplingResult.None
-            : ActivitySamplingResult.AllData,
+        Sample = static (ref options) =>
+        {
+            if (Watched(options.Source, options.Name) is null)
+            {
+                return ActivitySamplingResult.None;
+            }
+
+            s_initialTags = options.Tags;
+            return ActivitySamplingResult.AllData;
+        },
         ActivityStarted = static span =>
         {
             if (Watched(span.Source, span.OperationName) is { } transaction)
             {
-                span.SetCustomProperty(Key, transaction);
+                span.SetCustomProperty(Key, new Command(transaction, s_initialTags));
             }
         },
         ActivityStopped = static span =>
         {
-            if (span.GetCustomProperty(Key) is TransactionContext transaction)
+            if (span.GetCustomProperty(Key) is Command command)
             {
-                Check(span, transaction);
+                Check(span, command.Transaction, command.InitialTags);
             }
         },
     });
@@ -48,7 +59,7 @@ internal static class DriverWrites
             ? null
             : TransactionContext.Open is { Effect.IsAccepted: false } open ? open : null;
 
-    private static void Check(Activity span, TransactionContext transaction)
+    private static void Check(Activity span, TransactionContext transaction, object? initialTags)
     {
         // The drivers' versions use the names of several versions of OpenTelemetry's conventions.
         int backend = NumberOf(span, "db.npgsql.connection_id", "db.connection_id") ?? 0;
@@ -59,14 +70,16 @@ internal static class DriverWrites
             return;
         }
 
-        // Npgsql 10 shows the connection string only of a source that has neither a name nor an application name.
-        // MySqlConnector 3 never shows it.
+        // Npgsql 10 and later show a source's name in place of its connection string. MySqlConnector 3 shows neither.
         string settings = TextOf(span, "db.connection_string", "db.npgsql.data_source") ?? "";
         bool isEnlisting = sql.StartsWith("XA ", StringComparison.Ordinal); // MySqlConnector's own statements
         bool? writes = isEnlisting || StockScopes.TurnsEnlistingOff(settings) ? false : OutsideStatements.Writes(sql);
         bool hasFailed = span.Status == ActivityStatusCode.Error || TextOf(span, "otel.status_code") == "ERROR";
         if (writes == false || OpenTransaction.HasSession(backend) || (hasFailed && HasLostSession(transaction))
-            || DatabaseOf(span, transaction) is not var (database, isSameHost))
+            || DatabaseOf(span, transaction) is not var (database, isSameHost)
+            || (span.Source.Name == Npgsql
+                ? DriverPools.NpgsqlOptsOut(settings, backend)
+                : DriverPools.MySqlOptsOut(initialTags)))
         {
             return;
         }
@@ -78,8 +91,7 @@ internal static class DriverWrites
                 + "cannot undo that, so check the data. Get the connection from OpenAsync or UseCcr. If the write is "
                 + "meant to commit on its own, put it in a TransactionScope with Suppress.";
         transaction.Effect.Note(text);
-        if (writes == true && isSameHost && !hasFailed && settings.Contains('=', StringComparison.Ordinal)
-            && !TransactionContext.IsInMiddleware)
+        if (writes == true && isSameHost && !hasFailed && !TransactionContext.IsInMiddleware)
         {
             Refusal why = new(RefusalCode.EffectOutside, text);
             transaction.ForbidCommit(why);
@@ -130,6 +142,8 @@ internal static class DriverWrites
 
     private static int? NumberOf(Activity span, params ReadOnlySpan<string> tags) =>
         int.TryParse(TextOf(span, tags), CultureInfo.InvariantCulture, out int number) ? number : null;
+
+    private sealed record Command(TransactionContext Transaction, object? InitialTags);
 
     private sealed record Place(string[] Hosts, int? Port, string? Database)
     {

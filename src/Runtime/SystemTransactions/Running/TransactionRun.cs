@@ -69,6 +69,11 @@ internal sealed class TransactionRun(
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
     private static async ValueTask CommitAsync(CommittableTransaction transaction, ScopeAction scope)
     {
+        if (!scope.IsEnlisted && scope.Action.State.EffectOutside is { } outside)
+        {
+            throw new CcrRefusedException(outside); // the work has caught it, and this commit would not ask Ccr
+        }
+
         bool isLeftToDriver = !scope.IsEnlisted && EnlistedDrivers.MayCommitInOnePhase(transaction);
         try
         {

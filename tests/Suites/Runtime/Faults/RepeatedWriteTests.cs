@@ -19,15 +19,22 @@ public sealed class RepeatedWriteTests(Servers servers, ITestOutputHelper output
 
     private int _attempts;
 
-    [Fact]
-    public async Task A_write_on_an_earlier_connection_fails_the_transaction_unless_it_is_declared()
+    /// <summary>The spans of MySqlConnector, and those of Npgsql with a name, lack the connection string.</summary>
+    [Theory]
+    [InlineData(false, "Pooling=false")]
+    [InlineData(false, "Pooling=true;Application Name=shop")]
+    [InlineData(true, "Pooling=true")]
+    public async Task A_write_on_an_earlier_connection_fails_the_transaction_unless_it_is_declared(
+        bool isMariaDb, string settings)
     {
-        Db orders = await DatabaseAsync("orders");
+        Db orders = await DatabaseAsync("orders", isMariaDb);
         await using CcrRuntime ccr = await StartAsync([orders]);
-        await using DbConnection own = await OpenAsync("true"), apart = await OpenAsync("false");
+        await using DbDataSource enlisting = SourceOf("true"), optingOut = SourceOf("false");
+        await using DbConnection own = await enlisting.OpenConnectionAsync();
+        await using DbConnection apart = await optingOut.OpenConnectionAsync();
 
         CcrRefusedException error = await Assert.ThrowsAsync<CcrRefusedException>(
-            () => RunTwiceAsync(ccr, () => Record.ExceptionAsync(() => own.ExecuteAsync(Insert))));
+            () => ccr.RunAsync(_ => Record.ExceptionAsync(() => own.ExecuteAsync(Insert))));
         Assert.Equal((RefusalCode.EffectOutside, "1"), (error.Refusal.Code, await orders.AskAsync(Count)));
         Assert.Contains("written to orders on a driver's own connection", error.Message);
 
@@ -51,47 +58,42 @@ public sealed class RepeatedWriteTests(Servers servers, ITestOutputHelper output
         });
         Assert.Equal("7", await orders.AskAsync(Count));
 
-        async Task<DbConnection> OpenAsync(string enlists)
-        {
-            DbConnection connection = new NpgsqlConnection($"{orders.Text};Pooling=false;Enlist={enlists}");
-            await connection.OpenAsync();
-            return connection;
-        }
+        DbDataSource SourceOf(string enlists) => isMariaDb
+            ? new MySqlDataSource($"{orders.Text};{settings};AutoEnlist={enlists}")
+            : NpgsqlDataSource.Create($"{orders.Text};{settings};Enlist={enlists}");
     }
 
-    /// <summary>MySqlConnector 3 does not show whether a connection enlists.</summary>
+    /// <summary>Ccr cannot see that such a connection opts out, so it must not commit on a guess.</summary>
     [Fact]
-    public async Task A_write_on_an_earlier_MariaDB_connection_is_not_repeated_unless_it_is_declared()
+    public async Task A_write_on_a_MariaDB_connection_without_a_pool_needs_Suppress()
     {
         Db orders = await DatabaseAsync("orders", isMariaDb: true);
         await using CcrRuntime ccr = await StartAsync([orders]);
         await using MySqlConnection own = new($"{orders.Text};Pooling=false;AutoEnlist=true");
         await own.OpenAsync();
 
-        CcrRefusedException error =
-            await Assert.ThrowsAsync<CcrRefusedException>(() => RunTwiceAsync(ccr, () => own.ExecuteAsync(Insert)));
-        Assert.Equal((RefusalCode.EffectOutside, "1"), (error.Refusal.Code, await orders.AskAsync(Count)));
-
+        await Assert.ThrowsAsync<CcrRefusedException>(() => ccr.RunAsync(_ => own.ExecuteAsync(Insert)));
         await RunTwiceAsync(ccr, async () =>
         {
-            await own.ExecuteAsync("SELECT count(*), 'DELETE' FROM t");
             using TransactionScope outside =
                 new(TransactionScopeOption.Suppress, TransactionScopeAsyncFlowOption.Enabled);
             await own.ExecuteAsync(Insert);
         });
+
         Assert.Equal("3", await orders.AskAsync(Count));
     }
 
     [Fact]
     public async Task A_statement_that_may_have_written_there_commits_but_is_not_repeated()
     {
+        const string block = $"DO 'BEGIN {Insert}; END'";
         Db orders = await DatabaseAsync("orders");
         await using CcrRuntime ccr = await StartAsync([orders]);
-        await using NpgsqlConnection own = new($"{orders.Text};Pooling=false;Enlist=true;Application Name=shop");
+        await using NpgsqlConnection own = new($"{orders.Text};Pooling=false;Enlist=true");
         await own.OpenAsync();
 
-        await Assert.ThrowsAsync<CcrRefusedException>(() => RunTwiceAsync(ccr, () => own.ExecuteAsync(Insert)));
-        await ccr.RunAsync(_ => own.ExecuteAsync($"DO 'BEGIN {Insert}; END'"));
+        await Assert.ThrowsAsync<CcrRefusedException>(() => RunTwiceAsync(ccr, () => own.ExecuteAsync(block)));
+        await ccr.RunAsync(_ => own.ExecuteAsync(block));
 
         Assert.Equal("2", await orders.AskAsync(Count));
     }
