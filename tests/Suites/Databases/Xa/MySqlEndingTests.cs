@@ -33,11 +33,19 @@ public sealed class MySqlEndingTests(MariaDbFixture db)
         "SET AUTOCOMMIT = 1; SELECT 1",
     ];
 
+    private static readonly string[] OnlyInMariaDb =
+    [
+        "/*M!", "SET STATEMENT", "RESET QUERY CACHE", "SET PASSWORD", "BEGIN NOT ATOMIC", "CREATE TEMPORARY",
+        "ANALYZE SELECT",
+    ];
+
     [Fact]
     public async Task The_server_agrees()
     {
         await using MySqlConnection session = await db.OpenAsync();
-        foreach (string sql in Endings.Concat(Others))
+        string[] leftOut = db.Server.IsMySql ? OnlyInMariaDb : [];
+        foreach (string sql in Endings.Concat(Others).Where(
+            sql => !leftOut.Any(start => sql.StartsWith(start, StringComparison.Ordinal))))
         {
             string name = db.NewName();
             await MySqlDialect.Instance.BeginAsync(session, name);

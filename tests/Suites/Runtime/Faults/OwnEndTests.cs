@@ -2,6 +2,7 @@ using System.Data;
 using System.Data.Common;
 using Ccr.Client;
 using Ccr.Resources.Xa;
+using MySqlConnector;
 using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
@@ -86,7 +87,15 @@ public sealed class OwnEndTests(Servers servers, ITestOutputHelper output) : Hos
     {
         await using DbCommand command = connection.CreateCommand();
         command.CommandText = sql;
-        await command.PrepareAsync();
+        try
+        {
+            await command.PrepareAsync();
+        }
+        catch (MySqlException e) when (e.ErrorCode == MySqlErrorCode.UnsupportedPreparedStatement)
+        {
+            // MySQL cannot prepare some of these statements. MariaDB can.
+        }
+
         await command.ExecuteNonQueryAsync();
     }
 }
