@@ -46,7 +46,7 @@ internal static class MySqlNames
 
     public static readonly LibraryUse OptOuts = Rows.Guarantee(
         "Finds the pool of a session, to see whether its connection string turns enlistment off.",
-        "A write on such a connection can fail the transaction, unless it is under Suppress.");
+        "A write on a connection that has not enlisted stops retries, but may not fail the transaction.");
 
     public static readonly NamedMember
         AllPools = OptOuts.Field(ConnectionPool, "s_allPools", "List`1").Since(3),

@@ -85,7 +85,7 @@ internal static class NpgsqlNames
 
     public static readonly LibraryUse OptOuts = Rows.Guarantee(
         "Finds the pool of a session, to see whether its connection string turns enlistment off.",
-        "A write on such a connection can fail the transaction, unless it is under Suppress.", Backend);
+        "A write on a connection that has not enlisted stops retries, but may not fail the transaction.", Backend);
 
     public static readonly NamedMember
         Reporters = OptOuts.Field(Reporter, "Reporters", "List`1").Since(10),

@@ -70,16 +70,21 @@ internal static class DriverWrites
             return;
         }
 
-        // Npgsql 10 and later show a source's name in place of its connection string. MySqlConnector 3 shows neither.
         string settings = TextOf(span, "db.connection_string", "db.npgsql.data_source") ?? "";
         bool isEnlisting = sql.StartsWith("XA ", StringComparison.Ordinal); // MySqlConnector's own statements
         bool? writes = isEnlisting || StockScopes.TurnsEnlistingOff(settings) ? false : OutsideStatements.Writes(sql);
         bool hasFailed = span.Status == ActivityStatusCode.Error || TextOf(span, "otel.status_code") == "ERROR";
         if (writes == false || OpenTransaction.HasSession(backend) || (hasFailed && HasLostSession(transaction))
-            || DatabaseOf(span, transaction) is not var (database, isSameHost)
-            || (span.Source.Name == Npgsql
-                ? DriverPools.NpgsqlOptsOut(settings, backend)
-                : DriverPools.MySqlOptsOut(initialTags)))
+            || DatabaseOf(span, transaction) is not var (database, isSameHost))
+        {
+            return;
+        }
+
+        // Npgsql 10 and later show a source's name in place of its connection string. MySqlConnector 3 shows neither.
+        bool? enlists = settings.Contains('=', StringComparison.Ordinal) ? true
+            : span.Source.Name == Npgsql ? DriverPools.NpgsqlEnlists(settings, backend)
+            : DriverPools.MySqlEnlists(initialTags);
+        if (enlists == false)
         {
             return;
         }
@@ -91,7 +96,7 @@ internal static class DriverWrites
                 + "cannot undo that, so check the data. Get the connection from OpenAsync or UseCcr. If the write is "
                 + "meant to commit on its own, put it in a TransactionScope with Suppress.";
         transaction.Effect.Note(text);
-        if (writes == true && isSameHost && !hasFailed && !TransactionContext.IsInMiddleware)
+        if (writes == true && enlists == true && isSameHost && !hasFailed && !TransactionContext.IsInMiddleware)
         {
             Refusal why = new(RefusalCode.EffectOutside, text);
             transaction.ForbidCommit(why);

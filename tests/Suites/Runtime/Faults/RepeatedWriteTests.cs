@@ -63,16 +63,17 @@ public sealed class RepeatedWriteTests(Servers servers, ITestOutputHelper output
             : NpgsqlDataSource.Create($"{orders.Text};{settings};Enlist={enlists}");
     }
 
-    /// <summary>Ccr cannot see that such a connection opts out, so it must not commit on a guess.</summary>
+    /// <summary>MySqlConnector 3 does not show whether such a connection opts out.</summary>
     [Fact]
-    public async Task A_write_on_a_MariaDB_connection_without_a_pool_needs_Suppress()
+    public async Task A_write_on_a_MariaDB_connection_without_a_pool_commits_but_is_not_repeated()
     {
         Db orders = await DatabaseAsync("orders", isMariaDb: true);
         await using CcrRuntime ccr = await StartAsync([orders]);
-        await using MySqlConnection own = new($"{orders.Text};Pooling=false;AutoEnlist=true");
+        await using MySqlConnection own = new($"{orders.Text};Pooling=false;AutoEnlist=false");
         await own.OpenAsync();
 
-        await Assert.ThrowsAsync<CcrRefusedException>(() => ccr.RunAsync(_ => own.ExecuteAsync(Insert)));
+        await ccr.RunAsync(_ => own.ExecuteAsync(Insert));
+        await Assert.ThrowsAsync<CcrRefusedException>(() => RunTwiceAsync(ccr, () => own.ExecuteAsync(Insert)));
         await RunTwiceAsync(ccr, async () =>
         {
             using TransactionScope outside =
@@ -80,7 +81,7 @@ public sealed class RepeatedWriteTests(Servers servers, ITestOutputHelper output
             await own.ExecuteAsync(Insert);
         });
 
-        Assert.Equal("3", await orders.AskAsync(Count));
+        Assert.Equal("4", await orders.AskAsync(Count));
     }
 
     [Fact]
