@@ -9,6 +9,9 @@ if (args.Length > 0 && args[0] == Child.Verb)
     return await Child.RunAsync(args[1..]);
 }
 
+// The logs of a benchmark are scratch data, so its nodes need no volume in a container. Child processes inherit this.
+Environment.SetEnvironmentVariable("DOTNET_RUNNING_IN_CONTAINER", "false");
+
 const string Large = "--large";
 const string usage = """
     ./ccr bench NAME [--json] [--save] [--large]
