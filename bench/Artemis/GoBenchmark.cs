@@ -61,7 +61,7 @@ internal sealed class GoBenchmark : IBenchmark
             "requests/s", $"outside a group: {outside:F0}; {checkpoints} checkpoints in {Rounds * Seconds} s", ratio,
             $"{Target.ToString(CultureInfo.InvariantCulture)} or more",
             ratio >= Target && checkpoints >= Rounds * (Seconds - 1))
-            .RatioInRow("Throughput of a Go server with a checkpoint every second, against none"));
+            .RatioInRow($"A Go server with `Connection: {connection}`"));
     }
 
     private static async Task<double> RateAsync(string address, string connection, CancellationToken cancellation)

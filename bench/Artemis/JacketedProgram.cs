@@ -58,9 +58,9 @@ internal sealed class JacketedProgram : IDisposable
     internal static JacketedProgram KeepBackup(string directory, string group, string data, int keep = 60) =>
         Start(directory, group, ["backup", group, "--dir", directory, "--data", data, "--keep", $"{keep}"]);
 
-    /// <summary>Lets a dead one go on, by the ccrctl that is given.</summary>
+    /// <summary>Lets a dead one go on, by the ccrctl that is given. Its pipe holds no input that matters.</summary>
     internal static JacketedProgram Restart(string directory, string group, string ccrctl) =>
-        Start(directory, group, ["restart", group, "--dir", directory], ccrctl);
+        Start(directory, group, ["restart", group, "--dir", directory, "--accept-loss"], ccrctl);
 
     /// <summary>The folder of ccrctl in native code.</summary>
     internal static Task<string> NativeAsync(IReport report, CancellationToken cancellation) =>

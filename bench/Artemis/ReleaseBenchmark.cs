@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Ccr.Artemis;
 using Ccr.Bench.Replicas;
 using Ccr.Demo;
@@ -14,19 +13,10 @@ internal sealed class ReleaseBenchmark : IBenchmark
     private const string Release = "2f236be", Baseline = "0.2.0";
     private const int Pairs = 5, Orders = 200, OrdersPerSample = 10;
 
-    private const string Build = """
-        [ -e "$1/built" ] || (
-          mkdir -p "$1" && git archive "$2" -- . ':!tests' ':!bench' ':!docs' ':!samples' | tar -x -C "$1" && cd "$1"
-          printf '<Solution>%s</Solution>' "$(printf '<Project Path="%s" />' src/Ccrctl/*.csproj \
-            src/Services/Manager/*.csproj src/Services/Location/*.csproj src/Services/Files/*.csproj)" >programs.slnx
-          CCR_ARTIFACTS=$PWD/artifacts dotnet build programs.slnx -c Release -v q --nologo -m:1 -nodeReuse:false \
-            -p:RunAnalyzers=false -p:TreatWarningsAsErrors=false -p:NuGetAudit=false >&2
-          touch built
-        )
-        cd "$1"
-        ln -sf artifacts/bin/Ccr.Ccrctl/release/ccrctl artifacts/bin/Ccr.Services.Manager/release/ccr-manager \
-          artifacts/bin/Ccr.Services.Location/release/ccr-location .
-        """;
+    private static readonly (string Project, string Program)[] Programs =
+    [
+        ("Ccr.Ccrctl", "ccrctl"), ("Ccr.Services.Manager", "ccr-manager"), ("Ccr.Services.Location", "ccr-location"),
+    ];
 
     private static readonly TimeSpan Silence = TimeSpan.FromMilliseconds(500);
 
@@ -68,14 +58,15 @@ internal sealed class ReleaseBenchmark : IBenchmark
     /// <summary>The directory with the programs of a released commit.</summary>
     internal static async Task<string> BuildReleaseAsync(string commit, CancellationToken cancellation)
     {
-        string directory = Path.Combine(ThisBuild.Artifacts, "releases", commit);
-        using Process build = Process.Start(
-            new ProcessStartInfo("sh", ["-ec", Build, "sh", directory, commit])
-            {
-                WorkingDirectory = Results.Checkout(),
-            })!;
-        await build.WaitForExitAsync(cancellation);
-        return build.ExitCode == 0 ? directory : throw new InvalidOperationException($"{commit} cannot be built.");
+        string outputs = await ReleaseBuild.ProgramsOfAsync(commit).WaitAsync(cancellation);
+        foreach ((string project, string program) in Programs)
+        {
+            string link = Path.Combine(outputs, program);
+            File.Delete(link);
+            File.CreateSymbolicLink(link, Path.Combine(outputs, project, "release", program));
+        }
+
+        return outputs;
     }
 
     private static async Task<double[]> MeasureAsync(string? programs, CancellationToken cancellation)
