@@ -44,9 +44,10 @@ musl() {
   debian amd64 musl patchelf libgcc-s1 libstdc++6 libssl3
   runtime linux-musl-x64
   system/usr/bin/patchelf --set-interpreter "$directory/system/lib/x86_64-linux-musl/libc.so" dotnet/apphost
-  # libstdc++ asks for glibc's loader by this name, and so loads the missing functions for all libraries.
+  # libstdc++ asks for glibc's loader by this name. The apphost loads it first, so all libraries find its functions.
   gcc -shared -fPIC -nostdlib -fno-stack-protector -U_FORTIFY_SOURCE -D_GNU_SOURCE "$here/glibc_for_musl.c" \
     -o "$libraries/ld-linux-x86-64.so.2"
+  system/usr/bin/patchelf --add-needed libstdc++.so.6 dotnet/apphost
   runner "LD_LIBRARY_PATH=$libraries:$more"
 }
 
