@@ -68,9 +68,15 @@ public sealed class Wine : IAsyncLifetime, ICollectionFixture<Wine>
     {
         await SwitchOnAsync();
         await RunAsync("winecfg", "-v", "win10");
-        await RunAsync(
-            "reg", "add", @"HKLM\System\CurrentControlSet\Control\Session Manager\Environment", "/v", Mapping, "/d",
-            "0", "/f");
+
+        // A service does not inherit the tests' variables, and Wine shows it the marker of a container around them.
+        foreach ((string name, string value) in new[] { (Mapping, "0"), ("DOTNET_RUNNING_IN_CONTAINER", "false") })
+        {
+            await RunAsync(
+                "reg", "add", @"HKLM\System\CurrentControlSet\Control\Session Manager\Environment", "/v", name, "/d",
+                value, "/f");
+        }
+
         Directory.CreateSymbolicLink($"{_prefix}/dosdevices/y:", Directory.CreateDirectory($"{_prefix}/y").FullName);
         await RunAsync("reg", "add", @"HKLM\Software\Wine\Drives", "/v", "y:", "/d", "cdrom", "/f");
         await ResetAsync();
