@@ -25,7 +25,7 @@ internal enum Promotion
 /// </summary>
 internal sealed class Promotions(Deployment world, Promotion kind)
 {
-    private const int HeuristicDamage = 61;
+    private const int HeuristicDamage = 61, LosslessFailover = 1198;
 
     private readonly HashSet<string> _committing = [];
     private long _dueUs = 9_000_000;
@@ -45,6 +45,11 @@ internal sealed class Promotions(Deployment world, Promotion kind)
         if (id == HeuristicDamage && IsLossless)
         {
             world.Scheduler.Fail("Promotion: damage is reported, and nothing was lost.");
+        }
+
+        if (id == LosslessFailover && _hasLostBranch)
+        {
+            world.Scheduler.Fail("Promotion: the failover is called lossless, and a branch was lost.");
         }
     }
 
