@@ -72,7 +72,10 @@ internal static partial class OutcomeCheck
         OutcomeKind kind = KindOf(name, servers);
         string end = commits ? "committed" : "rolled back";
         world.Transcript.Count($"outcome {kind}, {end}");
-        if (commits ? kind is OutcomeKind.NoCommit or OutcomeKind.LostStart && world.Plan.Scenario != Scenario.Restore
+
+        // An older server can bring back a committed branch whose decision is forgotten.
+        bool mayBeOlder = world.Plan is { Scenario: Scenario.Restore } or { Promotion: Promotion.LaggingStandby };
+        if (commits ? kind is OutcomeKind.NoCommit or OutcomeKind.LostStart && !mayBeOlder
             : kind is OutcomeKind.DatabaseCommit or OutcomeKind.LogCommit)
         {
             world.Scheduler.Fail($"Prediction: ccrctl would say {kind} of {name}, and it is {end}.");
