@@ -82,7 +82,7 @@ internal static class Tenancy
     }
 
     [Scenario("orders(north.sales= sales=1,2 south.sales=)")]
-    [Differs("orders(north.sales=1 sales=2 south.sales=)", DiffersAttribute.Tenants, "Npgsql 11 alone resets them")]
+    [Differs("orders(north.sales=1 sales=2 south.sales=)", DiffersAttribute.Tenants, "Npgsql 11 resets them")]
     public static async Task A_closed_connection_passes_its_settings_on_until_the_scope_ends(Shop shop)
     {
         await shop.StartAsync();
