@@ -64,6 +64,9 @@ internal sealed class OpenTransaction(object owner)
     public Refusal RollbackReason => (owner as AtomicAction)?.RolledBackBecause
         ?? new Refusal(RefusalCode.NotBegun, $"{Name} was rolled back while it waited for a connection.");
 
+    private static IEnumerable<XaBranch> Branches =>
+        All.SelectMany(one => one.Tickets).Select(ticket => ticket.Branch).OfType<XaBranch>();
+
     public static OpenTransaction? Find(object owner) => ByOwner.GetValueOrDefault(owner);
 
     /// <summary>The names of the databases in which a transaction has a connection, or waits for one.</summary>
@@ -76,18 +79,25 @@ internal sealed class OpenTransaction(object owner)
     }
 
     /// <summary>
-    /// True for the driver's connection of a branch, and for the copies of it that the application has borrowed.
+    /// True for the driver's connection of a branch, and for the copies of it that the application has borrowed. A
+    /// session on another server can have the same number, but not the same socket.
     /// </summary>
-    public static bool HasSession(DbConnection connection) =>
-        HasSession(DriverTraits.BackendOf(connection), connection);
+    public static bool HasSession(DbConnection connection)
+    {
+        int backend = DriverTraits.BackendOf(connection);
+        lock (Lock)
+        {
+            return Branches.Select(branch => branch.Connection.Inner).Any(inner => inner == connection
+                || (HasNumber(inner, backend) && DriverTraits.SocketOf(inner) == DriverTraits.SocketOf(connection)));
+        }
+    }
 
-    /// <summary>The same for a session's number on its server.</summary>
-    public static bool HasSession(int backend, DbConnection? connection = null)
+    /// <summary>The databases in which a branch has a session with this number.</summary>
+    public static XaDatabase[] DatabasesWithSession(int backend)
     {
         lock (Lock)
         {
-            return All.SelectMany(one => one.Tickets).Any(ticket => ticket.Branch?.Connection.Inner is { } inner
-                && (inner == connection || (backend != 0 && DriverTraits.BackendOf(inner) == backend)));
+            return [.. Branches.Where(one => HasNumber(one.Connection.Inner, backend)).Select(one => one.Where)];
         }
     }
 
@@ -140,4 +150,7 @@ internal sealed class OpenTransaction(object owner)
     /// information.
     /// </summary>
     public void Warn(string line) => ((owner as BranchContext)?.ServerOptions.Warnings ?? Lines)?.Warn(line);
+
+    private static bool HasNumber(DbConnection connection, int backend) =>
+        backend != 0 && DriverTraits.BackendOf(connection) == backend;
 }

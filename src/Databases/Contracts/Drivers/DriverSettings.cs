@@ -15,9 +15,16 @@ internal sealed class DriverSettings
     public static DriverSettings Of(DbDataSource source)
     {
         using DbConnection connection = source.CreateConnection();
+        return Of(connection, source.ConnectionString);
+    }
+
+    public static DriverSettings Of(DbConnection connection) => Of(connection, connection.ConnectionString);
+
+    private static DriverSettings Of(DbConnection connection, string connectionString)
+    {
         DbConnectionStringBuilder settings =
             DbProviderFactories.GetFactory(connection)?.CreateConnectionStringBuilder() ?? [];
-        settings.ConnectionString = source.ConnectionString;
+        settings.ConnectionString = connectionString;
         return new DriverSettings(settings);
     }
 

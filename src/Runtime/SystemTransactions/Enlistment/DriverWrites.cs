@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using System.Runtime.CompilerServices;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
@@ -16,8 +15,6 @@ namespace Ccr.SystemTransactions;
 internal static class DriverWrites
 {
     private const string Npgsql = "Npgsql", MySqlConnector = "MySqlConnector", Key = "ccr.transaction";
-
-    private static readonly ConditionalWeakTable<XaDatabase, Place> Places = [];
 
     /// <summary>The tags that the driver has passed for the span which this thread is starting.</summary>
     [ThreadStatic]
@@ -63,7 +60,8 @@ internal static class DriverWrites
     {
         // The drivers' versions use the names of several versions of OpenTelemetry's conventions.
         int backend = NumberOf(span, "db.npgsql.connection_id", "db.connection_id") ?? 0;
-        bool isEnlisted = CurrentScope.Find().Transaction is { } scope && EnlistedDrivers.HasSession(scope, backend);
+        bool isEnlisted = CurrentScope.Find().Transaction is { } scope
+            && EnlistedDrivers.HasSession(scope, backend, place => MayHaveRunAt(place, span, transaction));
         if ((isEnlisted && !TransactionContext.IsInUnclearScope)
             || TextOf(span, "db.query.text", "db.statement", "db.stored_procedure.name") is not { } sql)
         {
@@ -74,7 +72,7 @@ internal static class DriverWrites
         bool isEnlisting = sql.StartsWith("XA ", StringComparison.Ordinal); // MySqlConnector's own statements
         bool? writes = isEnlisting || StockScopes.TurnsEnlistingOff(settings) ? false : OutsideStatements.Writes(sql);
         bool hasFailed = span.Status == ActivityStatusCode.Error || TextOf(span, "otel.status_code") == "ERROR";
-        if (writes == false || OpenTransaction.HasSession(backend) || (hasFailed && HasLostSession(transaction))
+        if (writes == false || IsOfBranch(span, backend, transaction) || (hasFailed && HasLostSession(transaction))
             || DatabaseOf(span, transaction) is not var (database, isSameHost))
         {
             return;
@@ -109,19 +107,31 @@ internal static class DriverWrites
         transaction.ListBranches().OfType<XaBranch>().Any(
             one => one.Where.TwoPhase is not null && DriverTraits.BackendOf(one.Connection.Inner) == 0);
 
+    private static bool IsOfBranch(Activity span, int backend, TransactionContext transaction) =>
+        OpenTransaction.DatabasesWithSession(backend)
+            .Any(one => MayHaveRunAt(DatabasePlace.Of(one), span, transaction));
+
+    /// <summary>
+    /// A session's number is unique only on its server. A host name that none of Ccr's databases has may be another
+    /// name of that server, and a data source may not show its host.
+    /// </summary>
+    private static bool MayHaveRunAt(DatabasePlace place, Activity span, TransactionContext transaction)
+    {
+        (string? host, int port) = ServerOf(span);
+        return place.HasServer(host, port) || place.Hosts is [""] || (place.Port == port
+            && !DatabasesOf(transaction).Any(one => DatabasePlace.Of(one).HasServer(host, port)));
+    }
+
     /// <summary>Another host name may stand for the same server, so it only leaves a doubt.</summary>
     private static (XaDatabase Database, bool IsSameHost)? DatabaseOf(Activity span, TransactionContext transaction)
     {
         string? name = TextOf(span, "db.namespace", "db.name");
-        string? host = TextOf(span, "server.address", "net.peer.name", "net.peer.ip");
-        int port = NumberOf(span, "server.port", "net.peer.port") ?? (span.Source.Name == Npgsql ? 5432 : 3306);
+        (string? host, int port) = ServerOf(span);
         (XaDatabase, bool)? found = null;
-        foreach (XaDatabase database in
-            AmbientScopes.Databases.Concat(transaction.ListBranches().OfType<XaBranch>().Select(one => one.Where)))
+        foreach (XaDatabase database in DatabasesOf(transaction))
         {
-            Place place = Places.GetValue(database, Place.Of);
-            if (place.Database == name && place.Hosts.Any(one => one == $"{host}:{port}"
-                || (one == host && (place.Port == port || host.StartsWith('/')))))
+            DatabasePlace place = DatabasePlace.Of(database);
+            if (place.Database == name && place.HasServer(host, port))
             {
                 return (database, true);
             }
@@ -131,6 +141,14 @@ internal static class DriverWrites
 
         return found;
     }
+
+    private static IEnumerable<XaDatabase> DatabasesOf(TransactionContext transaction) =>
+        AmbientScopes.Databases.Concat(transaction.ListBranches().OfType<XaBranch>().Select(one => one.Where));
+
+    private static (string? Host, int Port) ServerOf(Activity span) => (
+        TextOf(span, "server.address", "net.peer.name", "net.peer.ip"),
+        NumberOf(span, "server.port", "net.peer.port") ?? (span.Source.Name == Npgsql ? 5432 : 3306)
+    );
 
     private static string? TextOf(Activity span, params ReadOnlySpan<string> tags)
     {
@@ -149,15 +167,4 @@ internal static class DriverWrites
         int.TryParse(TextOf(span, tags), CultureInfo.InvariantCulture, out int number) ? number : null;
 
     private sealed record Command(TransactionContext Transaction, object? InitialTags);
-
-    private sealed record Place(string[] Hosts, int? Port, string? Database)
-    {
-        public static Place Of(XaDatabase database)
-        {
-            DriverSettings settings = DriverSettings.Of(database.Source);
-            return new(
-                $"{settings.ValueOf("Host")}".Split(',', StringSplitOptions.TrimEntries), settings.Number("Port"),
-                (settings.ValueOf("Database") ?? settings.ValueOf("Username")) as string);
-        }
-    }
 }

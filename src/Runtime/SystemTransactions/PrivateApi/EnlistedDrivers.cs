@@ -102,11 +102,30 @@ internal static class EnlistedDrivers
         ScopeStatus.Of(transaction.TransactionInformation) == TransactionStatus.Active
         && Known?.Enlistments(transaction).Count is null or 1;
 
-    /// <summary>True if the session with this number has enlisted, or may have: a lost one has no number.</summary>
-    public static bool HasSession(Transaction transaction, int backend) => Known?.Enlisted(transaction).Any(driver =>
-        (MySqlNames.EnlistedConnection.ValueOf(driver) is DbConnection connection ? DriverTraits.BackendOf(connection)
-            : DriverOf(driver) == "Npgsql" ? NpgsqlNames.Backend.ValueOf(SessionOf(driver)) as int? ?? 0
-            : -1) is var number && (number == backend || number == 0)) == true;
+    /// <summary>
+    /// True if the session with this number, on a server that <paramref name="isItsServer"/> accepts, has enlisted. It
+    /// also may have if an enlisted session is lost, because that has no number.
+    /// </summary>
+    public static bool HasSession(Transaction transaction, int backend, Func<DatabasePlace, bool> isItsServer) =>
+        Known?.Enlisted(transaction).Any(driver =>
+        {
+            if (MySqlNames.EnlistedConnection.ValueOf(driver) is DbConnection connection)
+            {
+                int number = DriverTraits.BackendOf(connection);
+                return number == 0
+                    || (number == backend && isItsServer(DatabasePlace.Of(DriverSettings.Of(connection))));
+            }
+
+            if (DriverOf(driver) != "Npgsql")
+            {
+                return false;
+            }
+
+            object? session = SessionOf(driver);
+            int process = NpgsqlNames.Backend.ValueOf(session) as int? ?? 0;
+            return process == 0 || (process == backend && PlaceOf(session!) is var (host, port, database)
+                && isItsServer(new DatabasePlace([host], port, database)));
+        }) == true;
 
     /// <summary>The database and the pool's size of each enlisted Npgsql connection.</summary>
     public static IEnumerable<(string Database, int Size)> PoolSizes(Transaction transaction) =>
@@ -226,13 +245,12 @@ internal static class EnlistedDrivers
     private static XaDatabase? FindDatabase(object session, IEnumerable<XaDatabase> databases) =>
         databases.FirstOrDefault(one => PlaceOf(one.Source) == PlaceOf(session));
 
-    private static (string Host, string Port, string Database) PlaceOf(object owner)
+    private static (string Host, int? Port, string Database) PlaceOf(object owner)
     {
         object? settings = (owner is DbDataSource ? NpgsqlNames.Settings : NpgsqlNames.ConnectorSettings)
             .ValueOf(owner);
-        return (Of(NpgsqlNames.Host), Of(NpgsqlNames.Port), Of(NpgsqlNames.Database));
-
-        string Of(NamedMember setting) => $"{setting.ValueOf(settings)}";
+        return ($"{NpgsqlNames.Host.ValueOf(settings)}", NpgsqlNames.Port.ValueOf(settings) as int?,
+            $"{NpgsqlNames.Database.ValueOf(settings)}");
     }
 
     private static string DriverOf(object notification) => Assemblies.GetOrAdd(
