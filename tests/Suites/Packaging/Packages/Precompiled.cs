@@ -11,16 +11,18 @@ internal static partial class Precompiled
 
     public static async Task AssertAsync(Newcomer user, string folder)
     {
+        // The list goes to standard output. The runtime closes DOTNET_JitStdOutFile at exit while a background
+        // compilation may still write to it, which aborts the process.
         await user.In().RunAsync($$"""
             export DOTNET_JitDisasmSummary=1
-            touch ccr-sidecar.jit # its help may compile no method at all
-            DOTNET_JitStdOutFile=ccr-node.jit {{folder}}/ccr-node --node tokyo --data tokyo >node.log &
-            soon grep 'ccrctl --data .* status' node.log
-            DOTNET_JitStdOutFile=ccrctl.jit {{folder}}/ccrctl --data tokyo run 'tokyo.files:alice write 100'
-            DOTNET_JitStdOutFile=ccr-sidecar.jit {{folder}}/ccr-sidecar --help
+            {{folder}}/ccr-node --node tokyo --data tokyo >ccr-node.jit &
+            soon grep 'ccrctl --data .* status' ccr-node.jit
+            {{folder}}/ccrctl --data tokyo run 'tokyo.files:alice write 100' >ccrctl.jit
+            {{folder}}/ccr-sidecar --help >ccr-sidecar.jit
             kill $!; wait
             """);
 
+        Assert.Contains("JIT compiled", File.ReadAllText(Path.Combine(user.Home, "ccr-node.jit")));
         Assert.All(s_limits, tool => Assert.InRange(
             OwnMethod().Count(File.ReadAllText(Path.Combine(user.Home, $"{tool.Key}.jit"))), 0, tool.Value));
     }
