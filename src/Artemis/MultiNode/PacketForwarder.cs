@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net.Sockets;
 
 namespace Ccr.Artemis;
@@ -11,7 +10,6 @@ internal sealed class PacketForwarder : IDisposable
 {
     private const int BatchMax = 64;
     private const int DrainBatchesMax = 1024; // a part that was not stopped sends on
-    private static readonly TimeSpan VerdictTimeout = TimeSpan.FromSeconds(1);
 
     private readonly GroupFolder _folder;
     private readonly Action<ReadOnlyMemory<byte>> _carry;
@@ -20,9 +18,9 @@ internal sealed class PacketForwarder : IDisposable
     private readonly Lock _delivering = new();
     private readonly SemaphoreSlim _taking = new(1);
     private readonly CancellationTokenSource _stopping = new();
-    private readonly TaskCompletionSource _hasEndedWell = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Socket _mailbox;
     private readonly Task<LocalNetwork> _network;
+    private volatile bool _hasEndedWell;
 
     /// <param name="folder">Where the launcher, which is started after this, finds it.</param>
     /// <param name="carry">Takes a packet for another part.</param>
@@ -53,7 +51,20 @@ internal sealed class PacketForwarder : IDisposable
     }));
 
     /// <summary>Completes when all packets sent so far are forwarded.</summary>
-    internal Task DrainAsync() => UntilStoppedAsync(network => TakeAsync(network, DrainBatchesMax));
+    /// <exception cref="CheckpointFailedException">One is held back, because the program is ending.</exception>
+    internal async Task DrainAsync()
+    {
+        try
+        {
+            await UntilStoppedAsync(network => TakeAsync(network, DrainBatchesMax))
+                .WaitAsync(PartLimits.PauseTimeout, _time).ConfigureAwait(false);
+        }
+        catch (TimeoutException late)
+        {
+            // Process 1 cannot report the program's end while the checkpoint pauses it.
+            throw new CheckpointFailedException("The packets for the other parts were not forwarded in time.", late);
+        }
+    }
 
     internal void Deliver(ReadOnlySpan<byte> packet)
     {
@@ -69,7 +80,7 @@ internal sealed class PacketForwarder : IDisposable
     /// <summary>The processes have ended by themselves: what they wrote last may still have to get there.</summary>
     internal Task LingerAsync()
     {
-        _hasEndedWell.TrySetResult();
+        _hasEndedWell = true;
         long began = _time.GetTimestamp();
         return !_network.IsCompleted ? Task.CompletedTask : UntilStoppedAsync(async network =>
         {
@@ -115,7 +126,7 @@ internal sealed class PacketForwarder : IDisposable
         {
             for (int i = 0; i < batches * BatchMax && network.Take() is { IsEmpty: false } packet; i++)
             {
-                if (!_hasEndedWell.Task.IsCompleted && PartsNetwork.EndsConnection(packet.Span) && IsEnding())
+                if (PartsNetwork.EndsConnection(packet.Span))
                 {
                     await AwaitVerdictAsync().ConfigureAwait(false);
                 }
@@ -137,26 +148,16 @@ internal sealed class PacketForwarder : IDisposable
     /// </summary>
     private async Task AwaitVerdictAsync()
     {
-        _flush();
-        await Task.WhenAny(_hasEndedWell.Task, Task.Delay(VerdictTimeout, _time, _stopping.Token))
-            .ConfigureAwait(false);
-        _stopping.Token.ThrowIfCancellationRequested();
-        _hasEndedWell.TrySetResult(); // it has left others, which run on
-    }
+        while (!_hasEndedWell && !FirstProcess.IsRunning(_folder))
+        {
+            if (FirstProcess.HasLeftOthers(_folder))
+            {
+                _hasEndedWell = true;
+                return;
+            }
 
-    private bool IsEnding()
-    {
-        const int Exiting = 4; // PF_EXITING, in field 9 of proc(5)
-        try
-        {
-            string stat = _folder.First is { } pid ? File.ReadAllText($"/proc/{pid}/stat") : "";
-            return stat.Length == 0
-                || (long.Parse(stat[(stat.LastIndexOf(')') + 2)..].Split(' ')[6], CultureInfo.InvariantCulture)
-                    & Exiting) != 0;
-        }
-        catch (IOException)
-        {
-            return true;
+            _flush();
+            await Task.Delay(PartLimits.PollInterval, _time, _stopping.Token).ConfigureAwait(false);
         }
     }
 }
