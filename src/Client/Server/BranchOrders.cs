@@ -209,10 +209,19 @@ internal sealed class BranchOrders(
     {
         if (slot.Stage == BranchStage.Begun)
         {
-            await UndoAsync(slot).ConfigureAwait(false);
+            table.Shut(slot);
+            slot.Shut();
+            BranchEnd? end = await RollbackAsync(slot).ConfigureAwait(false);
             await slot.Context.Work.AwaitDoubtfulRollbacksAsync().ConfigureAwait(false);
             refusal = slot.Context.EffectOutside ?? refusal;
             Answer(session, new BranchRefused(options.Name, slot.Context.Action, slot.Context.Branch, refusal));
+
+            // The slot stays in the table until now, so that an order waits behind the reason. In a new slot, the order
+            // would get NotBegun first, and the caller would retry.
+            if (end is not null)
+            {
+                table.Remove(slot);
+            }
         }
     }
 

@@ -214,6 +214,33 @@ public sealed class EnlistedBelowTests : IAsyncLifetime
         await branch.CallAsync("Abandon");
     }
 
+    /// <summary>The manager takes the first answer as the reason, and the caller would retry after NotBegun.</summary>
+    [Theory]
+    [InlineData(nameof(Prepare))]
+    [InlineData(nameof(CommitOnePhase))]
+    [InlineData(nameof(RollbackBranch))]
+    public async Task The_answer_to_an_order_does_not_overtake_the_reason_of_a_refusal(string order)
+    {
+        TaskCompletionSource<BranchEnd> rollback = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        _context.Add(new BranchThatMayKeepWrites(_context) { Rollback = rollback.Task });
+        await _session.ExpectAsync<Enlist>();
+        int waits = _time.Waits;
+        Assert.True(_context.Refuse(Names.Refusal(RefusalCode.Resource)));
+        await Until.TrueAsync(() => _time.Waits > waits, "the Server waits for the database's rollback");
+
+        _session.Say(order switch
+        {
+            nameof(Prepare) => new Prepare(Name, Action, One),
+            nameof(CommitOnePhase) => new CommitOnePhase(Name, Action, One),
+            _ => new RollbackBranch(Name, Action, One),
+        });
+        _session.Say(new Begin(Name, Action, Names.Branch(2))); // its answer shows that the order has arrived
+        await _session.ExpectAsync<Begun>();
+        rollback.SetResult(BranchEnd.RolledBack);
+
+        Assert.Equal(RefusalCode.Resource, (await _session.ExpectAsync<BranchRefused>()).Refusal.Code);
+    }
+
     [Fact]
     public async Task Requests_that_ask_for_a_database_at_once_share_a_branch()
     {
@@ -281,7 +308,24 @@ public sealed class EnlistedBelowTests : IAsyncLifetime
         return session;
     }
 
-    private sealed class FakeBranch(BranchContext context) : IApplicationBranch
+    private sealed class BranchThatMayKeepWrites(BranchContext context) : FakeBranch(context), ISessionBranch
+    {
+        public bool MayKeepWrites => true;
+
+        public Refusal? EndedByApplication => null;
+
+        public void NoteError(Exception error) => throw new NotSupportedException();
+
+        public Task AbortAsync(string why, Action<string> log) => throw new NotSupportedException();
+
+        public ValueTask<bool> HasOnlyReadAsync(CancellationToken cancellation) => new(false);
+
+        public Task<bool> IsStillPreparingAsync(CancellationToken cancellation) => throw new NotSupportedException();
+
+        public Task<BranchEnd> RollbackAgainAsync() => throw new NotSupportedException();
+    }
+
+    private class FakeBranch(BranchContext context) : IApplicationBranch
     {
         private readonly Channel<string> _calls = Channel.CreateUnbounded<string>();
 
@@ -289,6 +333,8 @@ public sealed class EnlistedBelowTests : IAsyncLifetime
 
         public TaskCompletionSource<ApplicationVote> Vote { get; } =
             new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public Task<BranchEnd> Rollback { get; init; } = Task.FromResult(BranchEnd.RolledBack);
 
         public int Waiting => _calls.Reader.Count;
 
@@ -316,8 +362,11 @@ public sealed class EnlistedBelowTests : IAsyncLifetime
         public ValueTask<BranchEnd> CommitAsync(CancellationToken cancellation) =>
             new(_calls.Writer.TryWrite("Commit") ? BranchEnd.Committed : BranchEnd.HandedOver);
 
-        public ValueTask<BranchEnd> RollbackAsync(CancellationToken cancellation) =>
-            new(_calls.Writer.TryWrite("Rollback") ? BranchEnd.RolledBack : BranchEnd.HandedOver);
+        public ValueTask<BranchEnd> RollbackAsync(CancellationToken cancellation)
+        {
+            _calls.Writer.TryWrite("Rollback");
+            return new(Rollback);
+        }
 
         public ValueTask<AloneEnd> CommitAloneAsync(CancellationToken cancellation) => new(AloneEnd.Done);
 
