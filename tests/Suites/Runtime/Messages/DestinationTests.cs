@@ -194,6 +194,7 @@ public sealed class DestinationTests(Servers servers, ITestOutputHelper output) 
         Db orders = await DatabaseAsync("orders");
         await using CcrRuntime ccr = await StartAloneAsync(Broker, orders);
         await CommitAsync(ccr, "first");
+        await OpenAllConnectionsAsync(ccr.Parts.Messages!.Outbox!);
         await using NpgsqlConnection report = new(orders.Text);
         await report.OpenAsync();
         await ExecuteAsync(report, "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT count(*) FROM t");
@@ -284,6 +285,19 @@ public sealed class DestinationTests(Servers servers, ITestOutputHelper output) 
         await using CcrRuntime restarted = await StartAloneAsync(Broker, orders with { Gate = after });
 
         await Broker.HasAsync("pending");
+    }
+
+    /// <summary>
+    /// The inbox and the health check share the relay's pool. After a new connection in it, the relay ignores its
+    /// deleted keys until the next sweep has identified the server.
+    /// </summary>
+    private static async Task OpenAllConnectionsAsync(OutboxRelay relay)
+    {
+        await HoldAsync(DatabaseLimits.ConnectionsMax);
+        await Until.TrueAsync(() => relay.Origin.Deleted.ServerStart != 0, "the relay has identified the server");
+
+        Task<bool> HoldAsync(int count) =>
+            count == 0 ? Task.FromResult(true) : relay.Database.UseAsync(_ => HoldAsync(count - 1), default);
     }
 
     private static Task SendAllAsync(CcrRuntime ccr, int count, string destination, Func<int, string>? key = null) =>
