@@ -25,7 +25,7 @@ internal static class JournalCodec
     {
         MemoryStream bytes = new();
         using BinaryWriter writer = new(bytes, Encoding.UTF8);
-        Write(writer, record);
+        WriteRecord(writer, record);
         writer.Flush();
         return bytes.ToArray();
     }
@@ -58,54 +58,61 @@ internal static class JournalCodec
         };
     }
 
-    private static void Write(BinaryWriter writer, JournalRecord record)
+    private static void WriteRecord(BinaryWriter writer, JournalRecord record)
     {
-        switch (record)
+        Action write = record switch
         {
-            case ServerStarted started:
-                Begin(writer, Kind.Started, started.Incarnation);
-                break;
-            case ManagerSeen met:
-                writer.Write((byte)Kind.ManagerSeen);
-                Write(writer, met.Manager);
-                break;
-            case StoredCheckpoint taken:
-                Begin(writer, Kind.Taken, taken.Number);
-                writer.Write(taken.Previous);
-                Write(writer, taken.Figures);
-                break;
-            case CheckpointPrepared ready:
-                Begin(writer, Kind.Prepared, ready.Number);
-                Write(writer, ready.Action, ready.Branch, ready.Manager);
-                break;
-            case CheckpointCommitted committed:
-                Begin(writer, Kind.Committed, committed.Number);
-                break;
-            case CommittedInOnePhase alone:
-                Begin(writer, Kind.CommittedInOnePhase, alone.Number);
-                Write(writer, alone.Action, alone.Branch, alone.Manager);
-                break;
-            case CheckpointRolledBack rolledBack:
-                Begin(writer, Kind.RolledBack, rolledBack.Number);
-                break;
-            case OutcomeForgotten forgotten:
-                Begin(writer, Kind.Forgotten, forgotten.Number);
-                break;
-            case RestartedFrom restarted:
-                Begin(writer, Kind.RestartedFrom, restarted.Number);
-                writer.Write(restarted.LastNumber);
-                break;
-            case CheckpointsDropped dropped:
-                writer.Write((byte)Kind.Dropped);
-                writer.Write(dropped.Numbers.Count);
-                dropped.Numbers.ToList().ForEach(writer.Write);
-                break;
-            case DirectCommitsAgreed agreed:
-                Write(writer, agreed);
-                break;
-            default:
-                throw new InvalidOperationException($"A journal cannot hold {record}.");
-        }
+            ServerStarted started => () => Begin(writer, Kind.Started, started.Incarnation),
+            ManagerSeen met => () => Write(writer, met),
+            StoredCheckpoint taken => () => Write(writer, taken),
+            CheckpointPrepared ready => () => Write(writer, ready),
+            CheckpointCommitted committed => () => Begin(writer, Kind.Committed, committed.Number),
+            CommittedInOnePhase alone => () => Write(writer, alone),
+            CheckpointRolledBack rolledBack => () => Begin(writer, Kind.RolledBack, rolledBack.Number),
+            OutcomeForgotten forgotten => () => Begin(writer, Kind.Forgotten, forgotten.Number),
+            RestartedFrom restarted => () => Write(writer, restarted),
+            CheckpointsDropped dropped => () => Write(writer, dropped),
+            DirectCommitsAgreed agreed => () => Write(writer, agreed),
+        };
+        write();
+    }
+
+    private static void Write(BinaryWriter writer, ManagerSeen met)
+    {
+        writer.Write((byte)Kind.ManagerSeen);
+        Write(writer, met.Manager);
+    }
+
+    private static void Write(BinaryWriter writer, StoredCheckpoint taken)
+    {
+        Begin(writer, Kind.Taken, taken.Number);
+        writer.Write(taken.Previous);
+        Write(writer, taken.Figures);
+    }
+
+    private static void Write(BinaryWriter writer, CheckpointPrepared ready)
+    {
+        Begin(writer, Kind.Prepared, ready.Number);
+        Write(writer, ready.Action, ready.Branch, ready.Manager);
+    }
+
+    private static void Write(BinaryWriter writer, CommittedInOnePhase alone)
+    {
+        Begin(writer, Kind.CommittedInOnePhase, alone.Number);
+        Write(writer, alone.Action, alone.Branch, alone.Manager);
+    }
+
+    private static void Write(BinaryWriter writer, RestartedFrom restarted)
+    {
+        Begin(writer, Kind.RestartedFrom, restarted.Number);
+        writer.Write(restarted.LastNumber);
+    }
+
+    private static void Write(BinaryWriter writer, CheckpointsDropped dropped)
+    {
+        writer.Write((byte)Kind.Dropped);
+        writer.Write(dropped.Numbers.Count);
+        dropped.Numbers.ToList().ForEach(writer.Write);
     }
 
     private static void Write(BinaryWriter writer, DirectCommitsAgreed agreed)

@@ -3,7 +3,7 @@ using Ccr.Protocol.Names;
 namespace Ccr.Artemis;
 
 /// <summary>A record of the <see cref="GroupJournal"/>. <see cref="JournalCodec"/> defines the encoding.</summary>
-internal abstract record JournalRecord;
+internal closed record JournalRecord;
 
 /// <summary>Written when the group's Server starts, with its incarnation (SEM-7).</summary>
 internal sealed record ServerStarted(long Incarnation) : JournalRecord;

@@ -1,4 +1,5 @@
 using Ccr.AtomicActions.Contract;
+using Ccr.CcrManager.Lanes;
 using Ccr.Protocol.Apdus;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -11,7 +12,7 @@ internal static class InputSubject
     /// <summary>The action that the input names, else the one that the core was working on, else null.</summary>
     /// <param name="input">The input.</param>
     /// <param name="begun">What the core had already asked for when it gave up.</param>
-    public static AtomicActionId? Of(Input input, IReadOnlyList<Output> begun)
+    public static AtomicActionId? Of(LaneInput input, IReadOnlyList<Output> begun)
     {
         AtomicActionId? named = input switch
         {

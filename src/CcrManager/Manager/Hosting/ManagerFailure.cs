@@ -30,11 +30,11 @@ internal sealed class ManagerFailure(HeldActions held, Action<string, int> end, 
     public string? Reason { get; private set; }
 
     /// <inheritdoc/>
-    public void Impossible(Input input, IReadOnlyList<Output> begun, Exception exception)
+    public void Impossible(LaneInput input, IReadOnlyList<Output> begun, Exception exception)
     {
         Lanes!.Silence();
         AtomicActionId? action = InputSubject.Of(input, begun);
-        string what = $"{exception.GetType().Name} at {Failpoints.KindOf(input)}: {exception.Message}";
+        string what = $"{exception.GetType().Name} at {Failpoints.KindOf(input.Value!)}: {exception.Message}";
         string reason = action is null
             ? $"The manager stops after an internal error. {what}"
             : $"The manager stops after an internal error in transaction {action}, which is quarantined at the next "

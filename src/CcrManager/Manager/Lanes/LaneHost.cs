@@ -1,4 +1,5 @@
 using Ccr.AtomicActions.Contract;
+using Ccr.Core.AtomicActions.Contract;
 using Ccr.Protocol.Messages;
 using Ccr.Transport;
 
@@ -65,14 +66,14 @@ internal sealed class LaneHost : IDisposable
     public long Forced => _forced;
 
     /// <summary>Puts an input into the inbox; a <see cref="Kick"/> has to follow.</summary>
-    public void Enqueue(Input input, Inflow? from = null, int octets = 0) =>
+    public void Enqueue(LaneInput input, Inflow? from = null, int octets = 0) =>
         _inbox.Enqueue(new InboxItem(input, from, octets));
 
     /// <summary>Sees to it that the inbox is worked on.</summary>
     public void Kick() => _inbox.Kick();
 
     /// <summary>Puts an input into the inbox and sees to it that it is worked on.</summary>
-    public void Post(Input input)
+    public void Post(LaneInput input)
     {
         Enqueue(input);
         Kick();
@@ -107,27 +108,11 @@ internal sealed class LaneHost : IDisposable
         }
     }
 
-    private void Take(Input input)
+    private void Take(LaneInput input)
     {
         try
         {
-            switch (input)
-            {
-                case LaneJob job:
-                    job.Run(_core);
-                    return;
-                case DeadlinesDue:
-                    TakeDeadlines();
-                    return;
-                case LogForced forced:
-                    Release(forced.Position);
-                    break;
-                case LogFailed:
-                    _silent = true;
-                    return;
-            }
-
-            Step(input);
+            Dispatch(input);
         }
         catch (Exception exception)
         {
@@ -135,6 +120,21 @@ internal sealed class LaneHost : IDisposable
             _silent = true;
             _around.Failure.Impossible(input, _outputs, exception);
         }
+    }
+
+    private Handled Dispatch(LaneInput input) => input switch
+    {
+        LaneJob job => Handled.By(this, job, static (host, job) => job.Run(host._core)),
+        DeadlinesDue due => Handled.By(this, due, static (host, _) => host.TakeDeadlines()),
+        LogForced forced => Handled.By(this, forced, static (host, forced) => host.TakeForced(forced)),
+        LogFailed failed => Handled.By(this, failed, static (host, _) => host.Silence()),
+        Input other => Handled.By(this, other, static (host, other) => host.Step(other)),
+    };
+
+    private void TakeForced(LogForced forced)
+    {
+        Release(forced.Position);
+        Step(forced);
     }
 
     private void TakeDeadlines()
@@ -159,38 +159,32 @@ internal sealed class LaneHost : IDisposable
         _outputs.Clear();
     }
 
-    private void CarryOut(Output output)
+    private Handled CarryOut(Output output) => output switch
     {
-        switch (output)
-        {
-            case Append append:
-                _position++;
-                _forcedWanted = append.Forced ? _position : _forcedWanted;
-                _records.Add((append.Content, append.Forced));
-                _notable.Appended(_position, append.Content, append.Forced);
-                _forcedRecords?.Appended(_position, append.Content);
-                break;
-            case Departure departure:
-                if (_gate.Admit(departure))
-                {
-                    Depart(departure);
-                }
+        Append append => Handled.By(this, append, static (host, append) => host.Record(append)),
+        Departure departure => Handled.By(this, departure, static (host, departure) => host.Admit(departure)),
+        SetDeadline set => Handled.By(this, set, static (host, set) => host._deadlines.Set(set.Deadline, set.DelayMs)),
+        ClearDeadline clear => Handled.By(this, clear, static (host, clear) => host._deadlines.Clear(clear.Deadline)),
+        ConnectTo connect => Handled.By(this, connect, static (host, connect) =>
+            host._around.World.Connect(host.Index, connect)),
+        LocateServer locate => Handled.By(this, locate, static (host, locate) =>
+            host._around.World.Locate(host.Index, locate)),
+    };
 
-                break;
-            case SetDeadline set:
-                _deadlines.Set(set.Deadline, set.DelayMs);
-                break;
-            case ClearDeadline clear:
-                _deadlines.Clear(clear.Deadline);
-                break;
-            case ConnectTo connect:
-                _around.World.Connect(Index, connect);
-                break;
-            case LocateServer locate:
-                _around.World.Locate(Index, locate);
-                break;
-            default:
-                throw new InvariantException($"The host knows no output {output.GetType().Name}.");
+    private void Record(Append append)
+    {
+        _position++;
+        _forcedWanted = append.Forced ? _position : _forcedWanted;
+        _records.Add((append.Content, append.Forced));
+        _notable.Appended(_position, append.Content, append.Forced);
+        _forcedRecords?.Appended(_position, append.Content);
+    }
+
+    private void Admit(Departure departure)
+    {
+        if (_gate.Admit(departure))
+        {
+            Depart(departure);
         }
     }
 
@@ -208,38 +202,34 @@ internal sealed class LaneHost : IDisposable
         }
     }
 
-    private void Depart(Departure departure)
+    private Handled Depart(Departure departure) => departure switch
     {
-        switch (departure)
+        SendOnLink link => Handled.By(this, link, static (host, link) => host.Send(link)),
+        SendToSession session => Handled.By(this, session, static (host, session) => host.Send(session)),
+        SendToNode node => Handled.By(this, node, static (host, node) =>
+            host._around.World.SendToNode(node.Node, node.Message)),
+        Traced traced => Handled.By(this, traced, static (host, traced) => host._traced.Add(traced)),
+    };
+
+    private void Send(SendOnLink link)
+    {
+        Traffic.MessagesSent++;
+        if (_around.World.Send(link.Link, link.Message) is { } toPeer)
         {
-            case SendOnLink link:
-                Traffic.MessagesSent++;
-                if (_around.World.Send(link.Link, link.Message) is { } toPeer)
-                {
-                    _around.Notices.Sent(link.Message, toPeer);
-                    _touched.Add(toPeer);
-                    NoteSent(link.Message);
-                }
+            _around.Notices.Sent(link.Message, toPeer);
+            _touched.Add(toPeer);
+            NoteSent(link.Message);
+        }
+    }
 
-                break;
-            case SendToSession session:
-                Traffic.MessagesToSessions++;
-                if (_around.World.ConnectionOf(session.Session) is { } toSession)
-                {
-                    toSession.Send(session.Message);
-                    _touched.Add(toSession);
-                    NoteSent(session.Message);
-                }
-
-                break;
-            case SendToNode node:
-                _around.World.SendToNode(node.Node, node.Message);
-                break;
-            case Traced traced:
-                _traced.Add(traced);
-                break;
-            default:
-                throw new InvariantException($"The host knows no departure {departure.GetType().Name}.");
+    private void Send(SendToSession session)
+    {
+        Traffic.MessagesToSessions++;
+        if (_around.World.ConnectionOf(session.Session) is { } toSession)
+        {
+            toSession.Send(session.Message);
+            _touched.Add(toSession);
+            NoteSent(session.Message);
         }
     }
 

@@ -55,5 +55,5 @@ internal interface IManagerFailure
     /// <param name="input">The input.</param>
     /// <param name="begun">What the core had already asked for; none of it was carried out.</param>
     /// <param name="exception">What came out.</param>
-    void Impossible(Input input, IReadOnlyList<Output> begun, Exception exception);
+    void Impossible(LaneInput input, IReadOnlyList<Output> begun, Exception exception);
 }

@@ -226,7 +226,7 @@ internal sealed class LinkReceiver(
         return status.Ok ? number : null;
     }
 
-    private static void Enqueue(Link link, LaneHost lane, Input input, int octets)
+    private static void Enqueue(Link link, LaneHost lane, LaneInput input, int octets)
     {
         link.Connection!.PauseUntil(link.Inflow.Take(octets));
         lane.Enqueue(input, link.Inflow, octets);

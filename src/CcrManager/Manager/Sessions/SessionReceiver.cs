@@ -367,7 +367,7 @@ internal sealed class SessionReceiver(
     private void ToLane(Session session, AtomicActionId action, SessionMessage message, int octets) =>
         Enqueue(session, lanes.Of(action), new SessionReceived(session.Id, message), octets);
 
-    private static void Enqueue(Session session, LaneHost lane, Input input, int octets)
+    private static void Enqueue(Session session, LaneHost lane, LaneInput input, int octets)
     {
         session.Connection.PauseUntil(session.Inflow.Take(octets));
         lane.Enqueue(input, session.Inflow, octets);

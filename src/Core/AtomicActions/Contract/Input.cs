@@ -16,7 +16,7 @@ internal readonly record struct DeadlineId(long Value);
 /// What can happen to the core of one lane. The host hands inputs to <see cref="Lane.Step"/> one at a time.
 /// Whatever a lane needs of the outside world, the time included, comes in here.
 /// </summary>
-internal abstract record Input;
+internal closed record Input;
 
 /// <summary>The log has been read: what was live in it. The first input of every lane.</summary>
 /// <param name="Self">Who this manager is now: its epoch has been forced already.</param>

@@ -8,7 +8,7 @@ namespace Ccr.AtomicActions.Contract;
 /// <c>After</c> leaves when this lane's log is forced up to that position, and holds back all later outputs of the
 /// same channel (association or session) until then (SEM-13, SEM-14). <see cref="OutputGate"/> is that rule.
 /// </summary>
-internal abstract record Output;
+internal closed record Output;
 
 /// <summary>Append this record; it is this lane's next position.</summary>
 /// <param name="Content">The record; the log adds its identity, sequence and checksum.</param>
@@ -17,7 +17,7 @@ internal sealed record Append(LogContent Content, bool Forced) : Output;
 
 /// <summary>Something that leaves the lane, after the log is forced up to a position.</summary>
 /// <param name="After">The position; 0: at once.</param>
-internal abstract record Departure(long After) : Output;
+internal closed record Departure(long After) : Output;
 
 /// <summary>Send a frame on a link. The channel is the message's association.</summary>
 internal sealed record SendOnLink(LinkId Link, long Association, LinkMessage Message, long After) : Departure(After);

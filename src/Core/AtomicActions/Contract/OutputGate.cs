@@ -77,6 +77,5 @@ internal sealed class OutputGate
         SendToSession session => (2, session.Session.Value, 0),
         SendToNode => (3, 0, 0),
         Traced => (4, 0, 0),
-        _ => throw new InvariantException($"{departure.GetType().Name} has no channel"),
     };
 }

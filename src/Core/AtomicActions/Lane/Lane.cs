@@ -1,4 +1,5 @@
 using Ccr.AtomicActions.Contract;
+using Ccr.Core.AtomicActions.Contract;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -235,76 +236,38 @@ internal sealed class Lane
         }
     }
 
-    private void Dispatch(Input input)
+    private Handled Dispatch(Input input) => input switch
     {
-        switch (input)
-        {
-            case SessionReceived received:
-                _sessions.Received(received.Session, received.Message);
-                break;
-            case LinkReceived received:
-                Associations.Received(received.Link, received.Message);
-                break;
-            case TransOpenReceived open:
-                Clients.Open(open);
-                break;
-            case LogForced:
-                break; // the gate is the host's: nothing in the core waits for it
-            case DeadlineReached deadline:
-                Deadlines.Reached(deadline.Deadline);
-                break;
-            case ServerLocated located:
-                Locator.Located(located);
-                break;
-            case ReplicasChanged changed:
-                Locator.Changed(changed);
-                break;
-            case LinkUp up:
-                Associations.Up(up);
-                break;
-            case ReleaseRequested release:
-                Associations.Retire(release.Link, release.Association);
-                break;
-            case LinkDown down:
-                Associations.Down(down.Link, down.Reason);
-                break;
-            case ConnectFailed failed:
-                Associations.ConnectFailed(failed.Node, failed.Reason);
-                break;
-            case NodeReceived received:
-                Damages.Received(received.Node, received.Message);
-                break;
-            case ServerUp up:
-                Servers.Up(new LocalServer(up.Session, up.Server, up.Incarnation, up.Addresses, up.IsDatabase));
-                break;
-            case ActionsLeased leased:
-                Leases.Add(leased);
-                break;
-            case SessionDown down:
-                End(down.Session);
-                break;
-            case RecoveryAsked asked:
-                Recovery.RetryNow(asked.Action, null);
-                break;
-            case PeerFinished finished:
-                End(finished);
-                break;
-            case DeclaredGone gone:
-                GoneParticipants.Declare(this, gone);
-                break;
-            case Admission admission:
-                Clients.Closed = admission.Why;
-                break;
-            case Restarted restarted:
-                Restart(restarted);
-                break;
-            case LogFailed:
-                _failed = true;
-                break;
-            default:
-                throw new InvariantException($"the lane knows no input {input.GetType().Name}");
-        }
-    }
+        SessionReceived received => Handled.By(this, received, static (lane, received) =>
+            lane._sessions.Received(received.Session, received.Message)),
+        LinkReceived received => Handled.By(this, received, static (lane, received) =>
+            lane.Associations.Received(received.Link, received.Message)),
+        TransOpenReceived open => Handled.By(this, open, static (lane, open) => lane.Clients.Open(open)),
+        LogForced => default, // the gate is the host's: nothing in the core waits for it
+        DeadlineReached due => Handled.By(this, due, static (lane, due) => lane.Deadlines.Reached(due.Deadline)),
+        ServerLocated located => Handled.By(this, located, static (lane, located) => lane.Locator.Located(located)),
+        ReplicasChanged changed => Handled.By(this, changed, static (lane, changed) => lane.Locator.Changed(changed)),
+        LinkUp up => Handled.By(this, up, static (lane, up) => lane.Associations.Up(up)),
+        ReleaseRequested release => Handled.By(this, release, static (lane, release) =>
+            lane.Associations.Retire(release.Link, release.Association)),
+        LinkDown down => Handled.By(this, down, static (lane, down) => lane.Associations.Down(down.Link, down.Reason)),
+        ConnectFailed failed => Handled.By(this, failed, static (lane, failed) =>
+            lane.Associations.ConnectFailed(failed.Node, failed.Reason)),
+        NodeReceived received => Handled.By(this, received, static (lane, received) =>
+            lane.Damages.Received(received.Node, received.Message)),
+        ServerUp up => Handled.By(this, up, static (lane, up) =>
+            lane.Servers.Up(new LocalServer(up.Session, up.Server, up.Incarnation, up.Addresses, up.IsDatabase))),
+        ActionsLeased leased => Handled.By(this, leased, static (lane, leased) => lane.Leases.Add(leased)),
+        SessionDown down => Handled.By(this, down, static (lane, down) => lane.End(down.Session)),
+        RecoveryAsked asked => Handled.By(this, asked, static (lane, asked) =>
+            lane.Recovery.RetryNow(asked.Action, null)),
+        PeerFinished finished => Handled.By(this, finished, static (lane, finished) => lane.End(finished)),
+        DeclaredGone gone => Handled.By(this, gone, static (lane, gone) => GoneParticipants.Declare(lane, gone)),
+        Admission admission => Handled.By(this, admission, static (lane, admission) =>
+            lane.Clients.Closed = admission.Why),
+        Restarted restarted => Handled.By(this, restarted, static (lane, restarted) => lane.Restart(restarted)),
+        LogFailed failed => Handled.By(this, failed, static (lane, _) => lane._failed = true),
+    };
 
     private void Restart(Restarted restarted)
     {

@@ -16,7 +16,7 @@ internal sealed record OsiTarget(EntityTitle Title, bool IsNode)
 }
 
 /// <summary>What an <see cref="OsiAssociation"/> reports to its user.</summary>
-internal abstract record OsiEvent;
+internal closed record OsiEvent;
 
 /// <summary>The A-ASSOCIATE indication. The user accepts or refuses it.</summary>
 /// <param name="Calling">The caller's title.</param>

@@ -3,7 +3,7 @@ using Ccr.Protocol.Ber;
 namespace Ccr.Protocol.Apdus;
 
 /// <summary>One APDU of X.852, CCR-APDUS (asn1/CCR.asn1).</summary>
-internal abstract record Apdu : IBerMessage
+internal closed record Apdu : IBerMessage
 {
     internal const int UserDataTag = 0x80 | 30;
 

@@ -43,7 +43,7 @@ internal enum CcrRequirements : uint
 /// <param name="Version">Protocol versions.</param>
 /// <param name="Requirements">Functional units.</param>
 /// <param name="ReadyCollisionReservation">Matters for dynamic commitment alone.</param>
-internal abstract record InitializeApdu(
+internal closed record InitializeApdu(
     VersionNumber Version, CcrRequirements Requirements, bool ReadyCollisionReservation) : Apdu
 {
     private const VersionNumber DefaultVersion = VersionNumber.Version2;

@@ -29,7 +29,7 @@ internal enum RecoveryState
 /// <param name="BranchSuffix">The suffix of the branch.</param>
 /// <param name="State">What the sender knows.</param>
 /// <param name="Reversed">The roles are the reverse of who began the branch. We never send it.</param>
-internal abstract record RecoverApdu(
+internal closed record RecoverApdu(
     PartyName Owner,
     Suffix ActionSuffix,
     PartyName Initiator,

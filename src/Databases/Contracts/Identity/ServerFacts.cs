@@ -14,7 +14,7 @@ namespace Ccr.Resources.Xa;
 /// <param name="Name">The database's name.</param>
 /// <param name="Port">The server's own port.</param>
 /// <param name="Machine">PostgreSQL's address unless that is local, or MySQL's host name.</param>
-internal abstract record ServerFacts(
+internal closed record ServerFacts(
     string Server, string Uuid, string Number, string Name, string Port, string Machine)
 {
     /// <summary>

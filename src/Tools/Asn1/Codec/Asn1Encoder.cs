@@ -12,21 +12,36 @@ internal static class Asn1Encoder
     internal static byte[] Element(Asn1Value value, Asn1Path path)
     {
         Asn1Constraints.Check(value, path);
-        if (value is Asn1Raw raw)
+        return value switch
         {
-            return Wrap(raw.Type.Tags, Tlv.Read(raw.Element, path).Whole.ToArray());
-        }
+            Asn1Raw raw => Wrap(raw.Type.Tags, Tlv.Read(raw.Element, path).Whole.ToArray()),
+            Asn1Choice choice => Choice(choice, path),
+            Asn1Sequence sequence => Tagged(value, Sequence(sequence, path)),
+            Asn1List list => Tagged(value, List(list, path)),
+            Asn1Octets octets => Tagged(value, octets.Octets.ToArray()),
+            Asn1Text { Type.Kind: Asn1Kind.Utf8String } text => Tagged(value, Encoding.UTF8.GetBytes(text.Text)),
+            Asn1Text text => Tagged(value, Encoding.Latin1.GetBytes(text.Text)),
+            Asn1Null => Tagged(value, []),
+            Asn1Boolean boolean => Primitive(value, path, writer => writer.WriteBoolean(boolean.Value)),
+            Asn1Integer integer => Primitive(value, path, writer => writer.WriteInteger(integer.Value)),
+            Asn1Enumerated item => Primitive(value, path, writer => writer.WriteInteger(item.Value)),
+            Asn1Bits bits => Primitive(value, path, writer => Bits(writer, bits)),
+            Asn1Oid oid => Primitive(value, path, writer => Oid(writer, oid, path)),
+        };
+    }
 
-        if (value is Asn1Choice choice)
-        {
-            byte[] inner = Element(choice.Value, path.Child(choice.Alternative.Name));
-            bool opened = choice.Alternative.Type.Kind == Asn1Kind.Any && choice.Value is not Asn1Raw;
-            return Wrap(choice.Type.Tags, opened ? Wrap(choice.Alternative.Type.Tags, inner) : inner);
-        }
+    private static byte[] Choice(Asn1Choice choice, Asn1Path path)
+    {
+        byte[] inner = Element(choice.Value, path.Child(choice.Alternative.Name));
+        bool opened = choice.Alternative.Type.Kind == Asn1Kind.Any && choice.Value is not Asn1Raw;
+        return Wrap(choice.Type.Tags, opened ? Wrap(choice.Alternative.Type.Tags, inner) : inner);
+    }
 
+    private static byte[] Tagged(Asn1Value value, byte[] content)
+    {
         Asn1Tag[] tags = value.Type.Tags;
         bool constructed = Asn1Kinds.IsConstructed(value.Type.Kind);
-        return Wrap(tags.AsSpan(0, tags.Length - 1), Tlv.Write(tags[^1], constructed, Content(value, path)));
+        return Wrap(tags.AsSpan(0, tags.Length - 1), Tlv.Write(tags[^1], constructed, content));
     }
 
     private static byte[] Wrap(ReadOnlySpan<Asn1Tag> tags, byte[] element)
@@ -39,42 +54,11 @@ internal static class Asn1Encoder
         return element;
     }
 
-    private static byte[] Content(Asn1Value value, Asn1Path path) => value switch
-    {
-        Asn1Sequence sequence => Sequence(sequence, path),
-        Asn1List list => List(list, path),
-        Asn1Octets octets => octets.Octets.ToArray(),
-        Asn1Text { Type.Kind: Asn1Kind.Utf8String } text => Encoding.UTF8.GetBytes(text.Text),
-        Asn1Text text => Encoding.Latin1.GetBytes(text.Text),
-        Asn1Null => [],
-        _ => Primitive(value, path),
-    };
-
-    private static byte[] Primitive(Asn1Value value, Asn1Path path)
+    private static byte[] Primitive(Asn1Value value, Asn1Path path, Action<AsnWriter> write)
     {
         AsnWriter writer = new(AsnEncodingRules.DER);
-        switch (value)
-        {
-            case Asn1Boolean boolean:
-                writer.WriteBoolean(boolean.Value);
-                break;
-            case Asn1Integer integer:
-                writer.WriteInteger(integer.Value);
-                break;
-            case Asn1Enumerated item:
-                writer.WriteInteger(item.Value);
-                break;
-            case Asn1Bits bits:
-                Bits(writer, bits);
-                break;
-            case Asn1Oid oid:
-                Oid(writer, oid, path);
-                break;
-            default:
-                throw path.Error($"{value.GetType().Name} has no encoding");
-        }
-
-        return Tlv.Read(writer.Encode(), path).Content.ToArray();
+        write(writer);
+        return Tagged(value, Tlv.Read(writer.Encode(), path).Content.ToArray());
     }
 
     private static void Oid(AsnWriter writer, Asn1Oid oid, Asn1Path path)

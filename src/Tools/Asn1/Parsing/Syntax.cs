@@ -17,7 +17,7 @@ internal sealed record ModuleSyntax(
     IReadOnlyDictionary<string, string> Imports,
     IReadOnlyDictionary<string, TypeSyntax> Types);
 
-internal abstract record TypeSyntax(int Line);
+internal closed record TypeSyntax(int Line);
 
 internal sealed record ReferenceSyntax(string Name, int Line) : TypeSyntax(Line);
 

@@ -116,7 +116,6 @@ internal sealed class TypeResolver
             Asn1Kind.Enumerated, new Asn1Shape([], null, items.Items, items.Extensible ? 0 : -1)),
         OfSyntax of => Universal(of.Kind, () => new Asn1Shape([], Resolve(module, of.Element), [], -1)),
         ComponentsSyntax components => Universal(components.Kind, () => Shape(module, components)),
-        _ => throw new InvalidOperationException($"{syntax.GetType().Name} is no type."),
     };
 
     private static Asn1Type Constrain(Asn1Type inner, ConstrainedSyntax constraint) => constraint.Extensible

@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 namespace Ccr.Asn1;
 
 /// <summary>A value of a type: what octets or a JSON document were found to hold.</summary>
-internal abstract record Asn1Value(Asn1Type Type)
+internal closed record Asn1Value(Asn1Type Type)
 {
     /// <summary>
     /// As JSON: SEQUENCE is an object, CHOICE an object with one member, ENUMERATED the item's name, octets are in

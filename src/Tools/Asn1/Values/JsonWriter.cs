@@ -24,7 +24,6 @@ internal static class JsonWriter
         Asn1Choice choice => new JsonObject { [choice.Alternative.Name] = Write(choice.Value) },
         Asn1Raw { Type.Kind: Asn1Kind.Any } raw => JsonValue.Create(Convert.ToHexString(raw.Element.Span)),
         Asn1Raw raw => new JsonObject { [Unknown] = Convert.ToHexString(raw.Element.Span) },
-        _ => throw new ArgumentException($"{value.GetType().Name} has no JSON form."),
     };
 
     /// <summary>The names of the bits that are set; "bit7" for one that has no name.</summary>

@@ -8,75 +8,13 @@ internal static class ValueNotation
     private const int Indent = 2;
     private const int ShortMax = 72;
 
-    internal static string Write(Asn1Value value)
-    {
-        StringBuilder text = new();
-        Write(text, value, 0);
-        return text.ToString();
-    }
+    internal static string Write(Asn1Value value) => Write(value, 0);
 
-    private static void Write(StringBuilder text, Asn1Value value, int depth)
+    private static string Write(Asn1Value value, int depth) => value switch
     {
-        switch (value)
-        {
-            case Asn1Choice choice:
-                text.Append(choice.Alternative.Name).Append(" : ");
-                Write(text, choice.Value, depth);
-                break;
-            case Asn1Sequence sequence:
-                Braces(text, Fields(sequence, depth + 1), depth);
-                break;
-            case Asn1List list:
-                Braces(text, [.. list.Items.Select(item => Nested("", item, depth + 1))], depth);
-                break;
-            default:
-                text.Append(Simple(value));
-                break;
-        }
-    }
-
-    private static List<string> Fields(Asn1Sequence sequence, int depth)
-    {
-        List<string> parts = [];
-        foreach (Asn1Field field in sequence.Fields)
-        {
-            parts.Add(Nested(field.Component.Name + " ", field.Value, depth));
-        }
-
-        parts.AddRange(sequence.Unknown.Select(element => $"... '{Convert.ToHexString(element.Span)}'H"));
-        return parts;
-    }
-
-    private static string Nested(string name, Asn1Value value, int depth)
-    {
-        StringBuilder text = new(name);
-        Write(text, value, depth);
-        return text.ToString();
-    }
-
-    // On one line what fits there.
-    private static void Braces(StringBuilder text, List<string> parts, int depth)
-    {
-        bool fits = parts.Sum(part => part.Length + 2) <= ShortMax - (depth * Indent)
-            && parts.TrueForAll(part => !part.Contains('\n', StringComparison.Ordinal));
-        if (parts.Count == 0)
-        {
-            text.Append("{ }");
-        }
-        else if (fits)
-        {
-            text.Append("{ ").AppendJoin(", ", parts).Append(" }");
-        }
-        else
-        {
-            string margin = new(' ', (depth + 1) * Indent);
-            text.Append("{\n").Append(margin).AppendJoin(",\n" + margin, parts);
-            text.Append('\n').Append(' ', depth * Indent).Append('}');
-        }
-    }
-
-    private static string Simple(Asn1Value value) => value switch
-    {
+        Asn1Choice choice => $"{choice.Alternative.Name} : {Write(choice.Value, depth)}",
+        Asn1Sequence sequence => Braces(Fields(sequence, depth + 1), depth),
+        Asn1List list => Braces([.. list.Items.Select(item => Write(item, depth + 1))], depth),
         Asn1Boolean boolean => boolean.Value ? "TRUE" : "FALSE",
         Asn1Integer integer => integer.Value.ToString(),
         Asn1Enumerated item => item.Item ?? item.Value.ToString(),
@@ -86,8 +24,38 @@ internal static class ValueNotation
         Asn1Oid oid => $"{{ {oid.Dotted.Replace('.', ' ')} }}",
         Asn1Text text => $"\"{Escape(text.Text)}\"",
         Asn1Raw raw => $"'{Convert.ToHexString(raw.Element.Span)}'H",
-        _ => throw new ArgumentException($"{value.GetType().Name} is no simple value."),
     };
+
+    private static List<string> Fields(Asn1Sequence sequence, int depth)
+    {
+        List<string> parts = [];
+        foreach (Asn1Field field in sequence.Fields)
+        {
+            parts.Add($"{field.Component.Name} {Write(field.Value, depth)}");
+        }
+
+        parts.AddRange(sequence.Unknown.Select(element => $"... '{Convert.ToHexString(element.Span)}'H"));
+        return parts;
+    }
+
+    // On one line what fits there.
+    private static string Braces(List<string> parts, int depth)
+    {
+        bool fits = parts.Sum(part => part.Length + 2) <= ShortMax - (depth * Indent)
+            && parts.TrueForAll(part => !part.Contains('\n', StringComparison.Ordinal));
+        if (parts.Count == 0)
+        {
+            return "{ }";
+        }
+
+        if (fits)
+        {
+            return $"{{ {string.Join(", ", parts)} }}";
+        }
+
+        string margin = new(' ', (depth + 1) * Indent);
+        return $"{{\n{margin}{string.Join(",\n" + margin, parts)}\n{new string(' ', depth * Indent)}}}";
+    }
 
     // Quotes are doubled (X.680 12.14); what would move the cursor of a terminal is shown by its number.
     private static string Escape(string text)

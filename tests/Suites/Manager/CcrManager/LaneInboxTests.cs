@@ -18,7 +18,7 @@ public sealed class LaneInboxTests
             overlaps += Interlocked.Increment(ref inside) == 1 ? 0 : 1;
             while (inbox.TryDequeue(out InboxItem item))
             {
-                long id = ((DeadlineReached)item.Input).Deadline.Value;
+                long id = ((DeadlineReached)item.Input.Value!).Deadline.Value;
                 (long poster, long number) = (id / Each, id % Each);
                 disorder += number == last[poster]++ ? 0 : 1;
                 taken++;

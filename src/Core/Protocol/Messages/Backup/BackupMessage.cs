@@ -3,7 +3,7 @@ using Ccr.Protocol.Ber;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>What a checkpoint server and its backup say to each other (CCR-Backup).</summary>
-internal abstract record BackupMessage : IBerMessage
+internal closed record BackupMessage : IBerMessage
 {
     /// <summary>The number of the alternative of the CHOICE that this is.</summary>
     private protected abstract int Alternative { get; }

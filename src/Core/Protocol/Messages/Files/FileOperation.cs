@@ -3,7 +3,7 @@ using Ccr.Protocol.Ber;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>What a Client wants done with a file.</summary>
-internal abstract record FileOperation : IBerValue
+internal closed record FileOperation : IBerValue
 {
     /// <summary>The number of the alternative of the CHOICE that this is.</summary>
     private protected abstract int Alternative { get; }

@@ -3,7 +3,7 @@ using Ccr.Protocol.Ber;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>What is said to a file Server (CCR-Files).</summary>
-internal abstract record FilesMessage : IBerMessage
+internal closed record FilesMessage : IBerMessage
 {
     /// <summary>The number of the alternative of the CHOICE that this is.</summary>
     private protected abstract int Alternative { get; }

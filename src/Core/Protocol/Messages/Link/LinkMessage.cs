@@ -4,7 +4,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>What two CCR Managers say to each other (CCR-Link).</summary>
-internal abstract record LinkMessage : IBerMessage
+internal closed record LinkMessage : IBerMessage
 {
     /// <summary>The number of the alternative of the CHOICE that this is.</summary>
     private protected abstract int Alternative { get; }

@@ -3,7 +3,7 @@ using Ccr.Protocol.Ber;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>What is said to a Location Server (CCR-Location).</summary>
-internal abstract record LocationMessage : IBerMessage
+internal closed record LocationMessage : IBerMessage
 {
     /// <summary>The number of the alternative of the CHOICE that this is.</summary>
     private protected abstract int Alternative { get; }

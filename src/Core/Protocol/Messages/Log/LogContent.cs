@@ -3,7 +3,7 @@ using Ccr.Protocol.Ber;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>The content of a record of the atomic-action log (CCR-Log).</summary>
-internal abstract record LogContent : IBerMessage, IBerValue
+internal closed record LogContent : IBerMessage, IBerValue
 {
     /// <summary>The number of the alternative of the CHOICE that this is.</summary>
     private protected abstract int Alternative { get; }

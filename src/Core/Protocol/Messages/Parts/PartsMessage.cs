@@ -3,7 +3,7 @@ using Ccr.Protocol.Ber;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>What the checkpoint servers of one group on several nodes say to each other (CCR-Parts).</summary>
-internal abstract record PartsMessage : IBerMessage
+internal closed record PartsMessage : IBerMessage
 {
     /// <summary>The number of the alternative of the CHOICE that this is.</summary>
     private protected abstract int Alternative { get; }

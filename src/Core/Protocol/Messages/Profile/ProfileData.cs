@@ -3,7 +3,7 @@ using Ccr.Protocol.Ber;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>A value that this profile carries in the user data of an APDU (CCR-Profile Profile-data).</summary>
-public abstract record ProfileData : IBerMessage
+public closed record ProfileData : IBerMessage
 {
     /// <summary>The number of the alternative of the CHOICE that this is.</summary>
     private protected abstract int Alternative { get; }

@@ -5,7 +5,7 @@ using static Ccr.Protocol.Messages.ComponentTags;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>An order to, or an answer of, a Server about one branch.</summary>
-internal abstract record BranchMessage(string Server, AtomicActionId Action, BranchId Branch)
+internal closed record BranchMessage(string Server, AtomicActionId Action, BranchId Branch)
     : SessionMessage, IActionMessage
 {
     private protected override void WriteFields(BerWriter writer)

@@ -3,7 +3,7 @@ using Ccr.Protocol.Ber;
 namespace Ccr.Protocol.Messages;
 
 /// <summary>What is said on a manager's own socket (CCR-Session).</summary>
-public abstract record SessionMessage : IBerMessage
+public closed record SessionMessage : IBerMessage
 {
     /// <summary>The number of the alternative of the CHOICE that this is.</summary>
     private protected abstract int Alternative { get; }

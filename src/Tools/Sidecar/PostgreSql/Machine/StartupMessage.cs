@@ -4,7 +4,7 @@ using System.Text;
 namespace Ccr.Sidecar;
 
 /// <summary>The first message of a driver's connection.</summary>
-internal abstract record StartupMessage
+internal closed record StartupMessage
 {
     /// <summary>"ccr-sidecar run" puts its token here. Other servers accept the name, because it has a dot.</summary>
     public const string TokenSetting = "ccr.token";

@@ -47,7 +47,7 @@ internal sealed class FakeSurroundings : ILaneLog, ILaneRouter, IManagerFailure
     {
     }
 
-    public void Impossible(Input input, IReadOnlyList<Output> begun, Exception exception) =>
+    public void Impossible(LaneInput input, IReadOnlyList<Output> begun, Exception exception) =>
         Poisoned = InputSubject.Of(input, begun);
 }
 
