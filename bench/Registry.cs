@@ -45,6 +45,7 @@ internal static class Registry
         new ScopeBenchmark(),
         CommitBenchmark.TwoDatabases,
         CommitBenchmark.OneDatabase,
+        CommitBenchmark.Assisted,
         CommitBenchmark.Service,
         CommitBenchmark.LastRelease,
         new HotCallBenchmark(),

@@ -35,6 +35,10 @@ internal sealed class CommitBenchmark(string name, string summary, params Commit
         "db-one", "RunAsync over one database, against plain Npgsql",
         new Ratio("ccr-one", "one", 0.9) { Row = "One database, against plain Npgsql" });
 
+    public static CommitBenchmark Assisted => new(
+        "db-assisted", "A scope over two databases in assisted mode, against plain Npgsql",
+        new Ratio("ccr-assisted", "scope") { Row = "Two databases in assisted mode, against plain Npgsql's scope" });
+
     public static CommitBenchmark Service => new(
         "db-service", "RunAsync with a call to a service, against commits by hand and the last release",
         new("ccr-call", "hand-call", 0.6, 0.72, 0.75) { Row = "A call to a service, against the same records by hand" },

@@ -35,6 +35,16 @@ internal sealed class ByHand(string orders, string stock) : IAsyncDisposable
         await command.ExecuteNonQueryAsync();
     }
 
+    /// <summary>Npgsql enlists both connections in the current scope.</summary>
+    public async Task UpdateBothAsync(int row)
+    {
+        foreach (NpgsqlDataSource database in (NpgsqlDataSource[])[_orders, _stock])
+        {
+            await using NpgsqlConnection connection = await database.OpenConnectionAsync();
+            await Work.UpdateAsync(connection, row);
+        }
+    }
+
     public async ValueTask DisposeAsync()
     {
         await _orders.DisposeAsync();
@@ -74,12 +84,7 @@ internal sealed class ByHand(string orders, string stock) : IAsyncDisposable
     private async Task ScopeAsync(int row)
     {
         using TransactionScope scope = Work.NewScope();
-        foreach (NpgsqlDataSource database in (NpgsqlDataSource[])[_orders, _stock])
-        {
-            await using NpgsqlConnection connection = await database.OpenConnectionAsync();
-            await Work.UpdateAsync(connection, row);
-        }
-
+        await UpdateBothAsync(row);
         scope.Complete();
     }
 

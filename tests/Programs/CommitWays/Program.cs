@@ -24,7 +24,16 @@ else if (way.StartsWith("ccr", StringComparison.Ordinal))
         _ = args is not [.., "mariadb"]
             ? setup.UseName(name).AddPostgreSql("orders", orders).AddPostgreSql("stock", stock)
             : setup.UseName(name).AddMariaDb("orders", orders).AddMariaDb("stock", stock));
-    await Turns.ServeAsync(way, new WithCcr(ccr).Named);
+    WithCcr ways = new(ccr);
+    if (way == "ccr-assisted")
+    {
+        await using ByHand plain = new(orders, stock);
+        await Turns.ServeAsync(way, _ => row => ways.AssistedAsync(plain, row));
+    }
+    else
+    {
+        await Turns.ServeAsync(way, ways.Named);
+    }
 }
 else
 {

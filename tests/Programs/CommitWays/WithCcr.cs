@@ -18,6 +18,15 @@ internal sealed class WithCcr(CcrRuntime ccr)
         _ => throw new ArgumentException($"There is no way {way}.", nameof(way)),
     };
 
+    /// <summary>Plain Npgsql's scope, with the one line that assisted mode adds.</summary>
+    public async Task AssistedAsync(ByHand plain, int row)
+    {
+        using TransactionScope scope = Work.NewScope();
+        await ccr.AssistAsync(["orders", "stock"]);
+        await plain.UpdateBothAsync(row);
+        scope.Complete();
+    }
+
     private async Task ScopeAsync(int row)
     {
         using TransactionScope scope = Work.NewScope();
