@@ -224,7 +224,9 @@ public sealed partial class CcrBuilder
                 configure?.Invoke(source);
                 tune(source.ConnectionStringBuilder);
                 // The manager's polls are no part of the application's logs and traces.
-                return source.UseLoggerFactory(null).WithoutTracing().Build();
+                return source.UseLoggerFactory(null).ConfigureTracing(tracing => tracing
+                    .ConfigureCommandFilter(_ => false).ConfigureBatchFilter(_ => false)
+                    .EnablePhysicalOpenTracing(false)).Build();
             }),
         };
 

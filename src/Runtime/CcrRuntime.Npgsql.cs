@@ -43,7 +43,7 @@ public sealed partial class CcrRuntime
             NpgsqlConnection lent = (NpgsqlConnection?)LentConnection.Of(managed, scope)
                 ?? throw new NotSupportedException(
                     $"Ccr cannot lend a connection of Npgsql {typeof(NpgsqlConnection).Assembly.GetName().Version}: "
-                    + "use Npgsql 8 to 11, or give the library connections of its own and call Assist in the scope.");
+                    + "use Npgsql 10 or 11, or give the library connections of its own and call Assist in the scope.");
             managed.Open(); // throws if the branch has ended meanwhile
             return lent;
         }

@@ -23,6 +23,7 @@ internal sealed class LibraryUse(bool isGuarantee, string purpose, string withou
     private readonly List<NamedMember> _members = [.. shared];
     private readonly ConcurrentDictionary<Assembly, string?> _problems = new(concurrencyLevel: 1, capacity: 3);
     private int[]? _majors;
+    private int _firstMajor;
 
     public bool IsGuarantee => isGuarantee;
 
@@ -41,6 +42,13 @@ internal sealed class LibraryUse(bool isGuarantee, string purpose, string withou
     public LibraryUse OnlyWithMajors(params int[] tested)
     {
         _majors = tested;
+        return this;
+    }
+
+    /// <summary>Rejects the earlier major versions, whose members and spans Ccr does not know.</summary>
+    public LibraryUse FromMajor(int first)
+    {
+        _firstMajor = first;
         return this;
     }
 
@@ -69,8 +77,8 @@ internal sealed class LibraryUse(bool isGuarantee, string purpose, string withou
     public bool IsTestedWith(Assembly library) => _majors?.Contains(library.GetName().Version!.Major) != false;
 
     /// <summary>
-    /// Describes a missing member or an untested version, and its effect. Null if the library has no such problem, or
-    /// is not this row's library.
+    /// Describes a missing member, or an old or untested version, and its effect. Null if the library has no such
+    /// problem, or is not this row's library.
     /// </summary>
     public string? ProblemIn(Assembly library) =>
         _problems.GetOrAdd(library, static (key, self) => self.Check(key), this);
@@ -91,6 +99,8 @@ internal sealed class LibraryUse(bool isGuarantee, string purpose, string withou
         $"Ccr does not find the private members that it knows in {version}. {without} Update Ccr.";
 
     private string? Check(Assembly library) => library.GetName().Name != Library ? null
+        : library.GetName().Version is { } version && version.Major < _firstMajor
+            ? $"Ccr needs {Library} {_firstMajor} or later, and this program has {version}. {without} Update {Library}."
         : !IsTestedWith(library) ? $"Ccr was not tested with {library.FullName}. {without}"
         : _members.FindAll(one => one.IsMissingFrom(library)) is [_, ..] missing
             ? WarningFor($"{library.FullName}: {string.Join(", ", missing)}")

@@ -17,7 +17,7 @@ internal static class EfCoreNames
     private const string Npgsql = "Npgsql.EntityFrameworkCore.PostgreSQL", Sqlite = $"{Core}.Sqlite";
     private const string NpgsqlOptions = $"{Npgsql}.Infrastructure.Internal.NpgsqlOptionsExtension, {Npgsql}";
     private const string NpgsqlConnection = $"{Npgsql}.Storage.Internal.NpgsqlRelationalConnection, {Npgsql}";
-    private const string Pomelo = "Pomelo.EntityFrameworkCore.MySql", Microting = "Microting.EntityFrameworkCore.MySql";
+    private const string Microting = "Microting.EntityFrameworkCore.MySql";
     private const string MySqlOptions = "Infrastructure.Internal.MySqlOptionsExtension";
     private const string MySqlConnection = "Storage.Internal.MySqlRelationalConnection";
 
@@ -100,15 +100,7 @@ internal static class EfCoreNames
     public static readonly NamedMember
         OptionsSource = NpgsqlSources.Property(NpgsqlOptions, "DataSource"),
         ConnectionSource = NpgsqlSources.Property(NpgsqlConnection, "DbDataSource"),
-        ConfigureSource = NpgsqlSources.Property(NpgsqlOptions, "DataSourceBuilderAction", "Action`1").Since(9);
-
-    public static readonly LibraryUse PomeloSources = Rows.Guarantee(
-        "Sees that a context was given another data source.", "UseCcr is rejected.");
-
-    public static readonly NamedMember
-        PomeloOptions = PomeloSources.Property($"{Pomelo}.{MySqlOptions}, {Pomelo}", "DataSource").Since(8, 0, 2),
-        PomeloConnection = PomeloSources.Property(
-            $"{Pomelo}.{MySqlConnection}, {Pomelo}", "DbDataSource").Since(8, 0, 2);
+        ConfigureSource = NpgsqlSources.Property(NpgsqlOptions, "DataSourceBuilderAction", "Action`1");
 
     public static readonly LibraryUse MicrotingSources = Rows.Guarantee(
         "Sees that a context was given another data source.", "UseCcr is rejected.");
@@ -125,9 +117,10 @@ internal static class EfCoreNames
     public static readonly NamedMember
         AdminConnection = NpgsqlCreation.Method(NpgsqlConnection, "CreateAdminConnection");
 
-    public static readonly LibraryUse PomeloCreation = Rows.Convenience(
+    public static readonly LibraryUse MicrotingCreation = Rows.Convenience(
         "Sees on the stack that a context without `UseCcr` creates its database.", "The error lacks advice.");
 
     public static readonly NamedMember
-        MasterConnection = PomeloCreation.Method($"{Pomelo}.{MySqlConnection}, {Pomelo}", "CreateMasterConnection");
+        MasterConnection = MicrotingCreation.Method(
+            $"{Microting}.{MySqlConnection}, {Microting}", "CreateMasterConnection");
 }

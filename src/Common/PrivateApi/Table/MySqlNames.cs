@@ -18,7 +18,8 @@ internal static class MySqlNames
     public static readonly List<LibraryUse> Rows = [];
 
     public static readonly LibraryUse Driver = Rows.Guarantee(
-        "Loads the driver, and identifies a session and an error.", "A database with this driver is rejected.");
+        "Loads the driver, and identifies a session and an error.",
+        "A database with this driver is rejected.").FromMajor(3);
 
     public static readonly NamedMember
         Factory = Driver.Field("MySqlConnector.MySqlConnectorFactory, MySqlConnector", "Instance"),
@@ -35,7 +36,7 @@ internal static class MySqlNames
         SourceFields = Copies.Field(Source, "*"),
         ConnectionString = Copies.Field(Source, "m_connectionString", "String"),
         Logging = Copies.Field(Source, "<LoggingConfiguration>k__BackingField"),
-        Tracing = Copies.Field(Source, "<TracingOptions>k__BackingField").Since(3);
+        Tracing = Copies.Field(Source, "<TracingOptions>k__BackingField");
 
     public static readonly LibraryUse Readers = Rows.Guarantee(
         "Asks whether a connection that has enlisted in a handler's RunAsync has written.",
@@ -49,11 +50,11 @@ internal static class MySqlNames
         "A write on a connection that has not enlisted stops retries, but may not fail the transaction.");
 
     public static readonly NamedMember
-        AllPools = OptOuts.Field(ConnectionPool, "s_allPools", "List`1").Since(3),
-        LeasedSessions = OptOuts.Field(ConnectionPool, "m_leasedSessions", "Dictionary`2").Since(3),
-        PoolSettings = OptOuts.Property(ConnectionPool, "ConnectionSettings").Since(3),
-        AutoEnlist = OptOuts.Property("MySqlConnector.Core.ConnectionSettings, MySqlConnector", "AutoEnlist").Since(3),
-        SpanTags = OptOuts.Property(ServerSession, "ActivityTags").Since(3);
+        AllPools = OptOuts.Field(ConnectionPool, "s_allPools", "List`1"),
+        LeasedSessions = OptOuts.Field(ConnectionPool, "m_leasedSessions", "Dictionary`2"),
+        PoolSettings = OptOuts.Property(ConnectionPool, "ConnectionSettings"),
+        AutoEnlist = OptOuts.Property("MySqlConnector.Core.ConnectionSettings, MySqlConnector", "AutoEnlist"),
+        SpanTags = OptOuts.Property(ServerSession, "ActivityTags");
 
     public static readonly LibraryUse Timeouts = Rows.Convenience(
         "Closes the socket of a commit that has timed out.", "A commit that hangs waits for the server.");

@@ -17,13 +17,12 @@ internal static class NpgsqlNames
     private const string SourceOptions = "Npgsql.NpgsqlDataSourceConfiguration, Npgsql";
     private const string Keywords = "Npgsql.NpgsqlConnectionStringBuilder, Npgsql";
     private const string Reporter = "Npgsql.MetricsReporter, Npgsql";
-    private const string Tracing = "Npgsql.NpgsqlTracingOptionsBuilder, Npgsql";
 
     public static readonly List<LibraryUse> Rows = [];
 
     public static readonly LibraryUse Driver = Rows.Guarantee(
         "Loads the driver, identifies a session, and separates the statements of a batch.",
-        "A database with this driver is rejected.");
+        "A database with this driver is rejected.").FromMajor(10);
 
     public static readonly NamedMember
         Factory = Driver.Field("Npgsql.NpgsqlFactory, Npgsql", "Instance"),
@@ -88,10 +87,10 @@ internal static class NpgsqlNames
         "A write on a connection that has not enlisted stops retries, but may not fail the transaction.", Backend);
 
     public static readonly NamedMember
-        Reporters = OptOuts.Field(Reporter, "Reporters", "List`1").Since(10),
-        ReportedSource = OptOuts.Field(Reporter, "_dataSource", "NpgsqlDataSource").Since(10),
-        SourceName = OptOuts.Property(Source, "Name", "String").Since(10),
-        PooledSessions = OptOuts.Field("Npgsql.PoolingDataSource, Npgsql", "Connectors", "NpgsqlConnector[]").Since(10);
+        Reporters = OptOuts.Field(Reporter, "Reporters", "List`1"),
+        ReportedSource = OptOuts.Field(Reporter, "_dataSource", "NpgsqlDataSource"),
+        SourceName = OptOuts.Property(Source, "Name", "String"),
+        PooledSessions = OptOuts.Field("Npgsql.PoolingDataSource, Npgsql", "Connectors", "NpgsqlConnector[]");
 
     public static readonly LibraryUse Votes = Rows.Convenience(
         "Votes for an enlisted connection that has failed.",
@@ -135,7 +134,7 @@ internal static class NpgsqlNames
     public static readonly LibraryUse Direct = Rows.Convenience(
         "[Sends a commit as simple queries](../internals/adr/0042-commits-as-simple-queries.md).",
         "Commits take more CPU time.",
-        Connector, Status, NoticeEvent, Notice, NoticeRoutine).OnlyWithMajors(8, 9, 10, 11);
+        Connector, Status, NoticeEvent, Notice, NoticeRoutine).OnlyWithMajors(10, 11);
 
     public static readonly NamedMember
         StartUserAction = Direct.Method(Session, "StartUserAction", "CancellationToken, Boolean").Before(11),
@@ -230,11 +229,7 @@ internal static class NpgsqlNames
 
     public static readonly NamedMember
         LoggingOptions = Quiet.Property(SourceOptions, "LoggingConfiguration"),
-        TracingOptions = Quiet.Property(SourceOptions, "TracingOptions").Since(9),
-        ConfigureTracing = Quiet.Method(Builder, "ConfigureTracing", "Action`1").Since(9),
-        CommandFilter = Quiet.Method(Tracing, "ConfigureCommandFilter", "Func`2").Since(9),
-        BatchFilter = Quiet.Method(Tracing, "ConfigureBatchFilter", "Func`2").Since(9),
-        TraceOpening = Quiet.Method(Tracing, "EnablePhysicalOpenTracing", "Boolean").Since(10);
+        TracingOptions = Quiet.Property(SourceOptions, "TracingOptions");
 
     /// <summary>Not among the rows, because only the sidecar needs this, and it ships its own Npgsql.</summary>
     public static readonly LibraryUse Sidecar = new List<LibraryUse>().Guarantee(

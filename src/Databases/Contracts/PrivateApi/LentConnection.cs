@@ -11,7 +11,7 @@ namespace Ccr.Resources.Xa;
 /// <summary>
 /// Makes an NpgsqlConnection on the session of a branch, for code that needs that class. The branch's own connection
 /// must be neither closed nor enlisted, so such code gets a copy that can do neither. Npgsql has no public way to share
-/// a session: this sets private members of its versions 8 to 11 (docs/internals/adr/0016).
+/// a session: this sets private members of its versions 10 and 11 (docs/internals/adr/0016).
 /// </summary>
 internal sealed class LentConnection(
     FieldInfo closing, FieldInfo state, FieldInfo enlisted, FieldInfo[] caches, FieldInfo? disposed)

@@ -19,7 +19,6 @@ internal static class EfCorePrivateApi
     {
         Assembly provider = options.GetType().Assembly;
         EfCoreNames.NpgsqlSources.Require(provider);
-        EfCoreNames.PomeloSources.Require(provider);
         EfCoreNames.MicrotingSources.Require(provider);
         return EfCoreNames.OptionsSource.ValueOf(options) as DbDataSource;
     }

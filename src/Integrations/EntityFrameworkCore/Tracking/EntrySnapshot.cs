@@ -26,7 +26,7 @@ internal sealed class EntrySnapshot
         (_entity, _type, _state) = (publicEntry.Entity, entry.EntityType, entry.EntityState);
         _members = new(_entity, _type);
         _hasModifiedCollection = _state == EntityState.Modified && _type.GetFlattenedComplexProperties()
-            .Any(one => ObjectSnapshot.IsCollection(one)
+            .Any(one => one.IsCollection
                 && (one.DeclaringType is IComplexType || publicEntry.Member(one.Name).IsModified)); // assumed if nested
         _loaded = [.. ObjectSnapshot.NavigationsOf(_type).Where(((InternalEntityEntry)entry).IsLoaded)
             .Select(one => one.Name)];
@@ -96,7 +96,7 @@ internal sealed class EntrySnapshot
         _shadows.ForEach(one => inner[one.Property] = one.Value);
         _temporaries.ForEach(one => inner.SetTemporaryValue(one.Property, one.Value, setModified: false));
 
-        // Modified marks all members. It is the only way to mark a complex collection with the API of EF Core 8.
+        // Modified marks all members, and so also the complex collections.
         publicEntry.State = _state == EntityState.Modified && !_hasModifiedCollection ? EntityState.Unchanged : _state;
         _modified.ForEach(entry.SetPropertyModified);
         _originals.ForEach(one => entry.SetOriginalValue(one.Property, one.Value));

@@ -20,18 +20,6 @@ internal sealed class ObjectSnapshot
 
     public static bool IsInObject(IPropertyBase member) => !member.IsShadowProperty() && !member.IsIndexerProperty();
 
-    /// <summary>
-    /// True for a collection member. EF Core 10 has moved its own IsCollection, so code that is built for EF Core 8
-    /// cannot call that.
-    /// </summary>
-    public static bool IsCollection(IPropertyBase member) => member switch
-    {
-        INavigation navigation => !navigation.IsOnDependent && !navigation.ForeignKey.IsUnique,
-        IComplexProperty complex =>
-            member.ClrType != complex.ComplexType.ClrType && member.ClrType.IsAssignableTo(typeof(IEnumerable)),
-        _ => member is ISkipNavigation,
-    };
-
     public void Restore()
     {
         foreach ((object owner, IPropertyBase member, object? value, object?[]? items) in _members)
@@ -91,7 +79,8 @@ internal sealed class ObjectSnapshot
         foreach (IPropertyBase member in members.Where(IsInObject))
         {
             object? value = Read(owner, member);
-            object?[]? items = IsCollection(member) && value is not null ? ItemsOf(value) : null;
+            bool hasItems = member is not IProperty && member.IsCollection; // a property's comparer copies its items
+            object?[]? items = hasItems && value is not null ? ItemsOf(value) : null;
             _members.Add((owner, member, (member as IProperty)?.GetValueComparer().Snapshot(value) ?? value, items));
             if (member is IComplexProperty { ComplexType: var type })
             {

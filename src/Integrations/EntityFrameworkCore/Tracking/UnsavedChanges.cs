@@ -30,7 +30,7 @@ internal static class UnsavedChanges
         || ObjectSnapshot.NavigationsOf(entry.EntityType).Any(one => IsChanged(entry, one, isNew));
 
     private static bool HasOtherCount(IUpdateEntry entry, IComplexProperty collection) =>
-        ObjectSnapshot.IsCollection(collection)
+        collection.IsCollection
         && (entry.GetCurrentValue(collection) as IList)?.Count != (entry.GetOriginalValue(collection) as IList)?.Count;
 
     private static bool IsChanged(IUpdateEntry entry, INavigationBase navigation, Func<object, bool> isNew)
@@ -46,6 +46,6 @@ internal static class UnsavedChanges
         return now.Any(isNew) || !now.SetEquals(Targets(entry.GetRelationshipSnapshotValue(navigation)));
 
         IEnumerable<object> Targets(object? value) => value is null ? []
-            : ObjectSnapshot.IsCollection(navigation) ? ((IEnumerable)value).Cast<object>() : [value];
+            : navigation.IsCollection ? ((IEnumerable)value).Cast<object>() : [value];
     }
 }

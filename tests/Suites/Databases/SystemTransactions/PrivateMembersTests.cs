@@ -1,4 +1,5 @@
 using System.Reflection;
+using System.Reflection.Emit;
 using Ccr.Client;
 using Ccr.TestSupport;
 using Npgsql;
@@ -29,11 +30,7 @@ public sealed class PrivateMembersTests
     /// <summary>This suite does not have the other libraries.</summary>
     [Fact]
     public void Each_library_has_the_members_of_the_table() => Assert.All(
-        Rows.Except(
-        [
-            .. MessagingNames.Rows, ServiceNames.Http, ServiceNames.GrpcErrors, MySqlNames.OracleDriver,
-            EfCoreNames.PomeloSources, EfCoreNames.PomeloCreation,
-        ]),
+        Rows.Except([.. MessagingNames.Rows, ServiceNames.Http, ServiceNames.GrpcErrors, MySqlNames.OracleDriver]),
         use => Assert.Null(use.ProblemIn(Assembly.Load(use.Library))));
 
     [Fact]
@@ -58,6 +55,22 @@ public sealed class PrivateMembersTests
             $"{Driver.FullName}: NpgsqlConnection.Renamed, NpgsqlConnection.Close, NpgsqlConnection.ProcessID, "
             + "NpgsqlConnection.CloneWith. It is slower. Update Ccr.",
             Assert.Single(warnings));
+    }
+
+    /// <summary>A program with only Ccr.Databases brings its own driver, so NuGet does not check that one.</summary>
+    [Theory]
+    [InlineData("Npgsql", "9.0.4.0", 10)]
+    [InlineData("MySqlConnector", "2.0.0.0", 3)]
+    public void An_older_driver_is_rejected(string name, string version, int needed)
+    {
+        Assembly older = AssemblyBuilder.DefineDynamicAssembly(
+            new AssemblyName(name) { Version = new(version) }, AssemblyBuilderAccess.RunAndCollect);
+        LibraryUse driver = name == "Npgsql" ? NpgsqlNames.Driver : MySqlNames.Driver;
+
+        Assert.Equal(
+            $"Ccr needs {name} {needed} or later, and this program has {version}. A database with this driver is "
+            + $"rejected. Update {name}.",
+            driver.ProblemIn(older));
     }
 
     [Fact]

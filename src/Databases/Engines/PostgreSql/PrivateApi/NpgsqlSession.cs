@@ -11,7 +11,7 @@ namespace Ccr.Resources.Xa;
 
 /// <summary>
 /// Sends the statements of a commit as simple queries on a physical connection of Npgsql, as Npgsql sends its own
-/// COMMIT (docs/internals/adr/0042). This uses private members of its versions 8 to 11. Only the connection's current
+/// COMMIT (docs/internals/adr/0042). This uses private members of its versions 10 and 11. Only the connection's current
 /// user may call it.
 /// </summary>
 internal abstract class NpgsqlSession : CommitSender

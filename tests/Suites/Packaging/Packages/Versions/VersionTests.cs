@@ -1,9 +1,10 @@
+using System.IO.Compression;
 using Ccr.Demo;
 using Ccr.Packages.FirstHour;
 
 namespace Ccr.Packages.Versions;
 
-/// <summary>The packages with other versions of Npgsql and EF Core than those that the other tests use.</summary>
+/// <summary>The packages with the lowest versions of the drivers and EF Core, and in trimmed programs.</summary>
 [Trait("Category", "Long")]
 public sealed class VersionTests : IDisposable
 {
@@ -15,45 +16,55 @@ public sealed class VersionTests : IDisposable
 
     public void Dispose() => _user.Dispose();
 
-    /// <summary>The provider 8.0.4 takes the lowest Npgsql that Ccr.Runtime allows.</summary>
-    [Theory]
-    [Needs("mariadbd")]
-    [InlineData(8, "8.0.4", "8.0.3")]
-    public async Task A_worker_with_an_older_Npgsql_commits_and_recovers_without_AspNetCore(
-        int major, string provider, string pomelo)
+    [Fact]
+    public async Task A_new_program_gets_the_lowest_versions_that_the_tests_run()
     {
-        await BuildWorkerAsync(Reference(Provider, provider) + Reference("Pomelo.EntityFrameworkCore.MySql", pomelo));
+        Shell terminal = await ProjectAsync(Reference("Ccr") + Reference("Ccr.EntityFrameworkCore"), "return 0;");
+
+        string printed = await terminal.RunAsync("dotnet list package --include-transitive");
+
+        Assert.Matches(@"> MySqlConnector +3\.1\.1\s", printed);
+        Assert.Matches(@"> Npgsql +10\.0\.4\s", printed);
+        Assert.Matches(@"> Microsoft\.EntityFrameworkCore\.Relational +10\.0\.16\s", printed);
+    }
+
+    [Theory]
+    [InlineData("Ccr.Runtime", "Npgsql", "10.0.3")]
+    [InlineData("Ccr.Runtime", "MySqlConnector", "2.6.2")]
+    [InlineData("Ccr.EntityFrameworkCore", "Microsoft.EntityFrameworkCore.Relational", "8.0.11")]
+    public async Task An_older_library_fails_the_restore(string package, string library, string version)
+    {
+        Shell terminal = await ProjectAsync(Reference(package) + Reference(library, version), "return 0;");
+
+        (int code, string printed) = await terminal.TryAsync("dotnet restore -v q");
+
+        Assert.NotEqual(0, code);
+        Assert.Matches($"NU1605: .* {library} from .* to {version}", printed);
+    }
+
+    [Fact]
+    public async Task The_package_for_Wolverine_allows_no_untested_major_version()
+    {
+        using ZipArchive package = await ZipFile.OpenReadAsync(
+            Path.Combine(await Checkout.PackAsync("nuget"), $"Ccr.Wolverine.{Checkout.Version}.nupkg"));
+        using StreamReader manifest = new(await package.GetEntry("Ccr.Wolverine.nuspec")!.OpenAsync());
+
+        Assert.Matches(
+            @"id=""WolverineFx\.RDBMS"" version=""\[6\.[0-9.]+, 7\.0\.0\)""", await manifest.ReadToEndAsync());
+    }
+
+    [Fact]
+    [Needs("mariadbd")]
+    public async Task A_worker_with_Npgsql_10_commits_and_recovers_without_AspNetCore()
+    {
+        await BuildWorkerAsync(
+            Reference(Provider, "10.0.4") + Reference("Microting.EntityFrameworkCore.MySql", "10.0.12"));
         Assert.DoesNotContain("AspNetCore", await _user.In("app").RunAsync("cat out/app.runtimeconfig.json"));
-        Assert.Contains($".NET 11, Npgsql {major}, EF {major}\n", await CommitAndRecoverAsync());
+        Assert.Contains(".NET 11, Npgsql 10, EF 10\n", await CommitAndRecoverAsync());
 
         (int code, string printed) = await _user.In("app").TryAsync("Ccr__ServeAs=billing out/app recover");
         Assert.NotEqual(0, code);
         Assert.Contains("dotnet add package Ccr.Http", printed);
-    }
-
-    [Theory]
-    [Needs("mariadbd")]
-    [InlineData(9, "9.0.4", "9.0.0")]
-    public Task A_worker_with_Npgsql_9_commits_and_recovers(int major, string provider, string pomelo) =>
-        A_worker_with_an_older_Npgsql_commits_and_recovers_without_AspNetCore(major, provider, pomelo);
-
-    [Fact]
-    [Needs("mariadbd")]
-    public async Task A_worker_with_Npgsql_10_commits_and_recovers()
-    {
-        await BuildWorkerAsync(
-            Reference(Provider, "10.0.4") + Reference("Microting.EntityFrameworkCore.MySql", "10.0.12"));
-        Assert.Contains(".NET 11, Npgsql 10, EF 10\n", await CommitAndRecoverAsync());
-    }
-
-    [Fact]
-    public async Task The_package_Ccr_with_EF_Core_8_fails_the_build_and_names_the_package_to_use()
-    {
-        Shell terminal = await ProjectAsync(Reference("Ccr") + Reference(Provider, "8.0.11"), "return 0;");
-        (int code, string printed) = await terminal.TryAsync("dotnet build -v q");
-        Assert.NotEqual(0, code);
-        Assert.Matches($"error CCR001: {Provider} 8.0.11 .* Replace the package Ccr with Ccr.Runtime", printed);
-        await terminal.RunAsync("dotnet build -v q --no-restore -p:CcrCheckEfCoreProvider=false");
     }
 
     [Fact]
