@@ -1,14 +1,13 @@
-using System.Data;
 using System.Data.Common;
-using System.Text.RegularExpressions;
 using Ccr.Client;
+using Ccr.Databases.Contracts.Scanning;
 using Ccr.Protocol.Messages;
 using DoneEnd = Ccr.Client.BranchEnd;
 
 namespace Ccr.Resources.Xa;
 
 /// <summary>A branch that is a plain local transaction (ADR 0035).</summary>
-internal sealed partial class OnePhaseBranch(XaBranch branch, OutcomeTable table) : BranchKind(branch)
+internal sealed class OnePhaseBranch(XaBranch branch, OutcomeTable table) : BranchKind(branch)
 {
     private LocalState _state;
     private Exception? _lastError;
@@ -51,7 +50,7 @@ internal sealed partial class OnePhaseBranch(XaBranch branch, OutcomeTable table
     /// any transaction.
     /// </summary>
     public async ValueTask<bool> BeforeStatementAsync(
-        object? statement, IStatementOwner? owner, bool blocks, CancellationToken cancellation)
+        object? statement, SqlScript sql, IStatementOwner? owner, bool blocks, CancellationToken cancellation)
     {
         if (await CheckAsync(_mayHaveEnded || Session!.HasFailed, blocks).ConfigureAwait(false) is { } why)
         {
@@ -63,17 +62,16 @@ internal sealed partial class OnePhaseBranch(XaBranch branch, OutcomeTable table
             };
         }
 
-        string text = TextOf(statement);
-        if (Branch.IsReadOnly && Writes().IsMatch(text))
+        if (Branch.IsReadOnly && sql.Any(static one => one.IsAny("INSERT", "UPDATE", "DELETE", "MERGE")))
         {
             throw new InvalidOperationException(
                 $"{Database.Name} is read-only in this transaction, so nothing was executed. Write to it outside.");
         }
 
         await Session!.BeforeStatementAsync(statement, owner, blocks, cancellation).ConfigureAwait(false);
-        Session.MayHaveCommitted = !Branch.IsReadOnly
-            && (statement is DbCommand { CommandType: CommandType.StoredProcedure } || MayCommit().IsMatch(text));
-        _mayHaveEnded = Session.MayHaveCommitted || text.Contains("ROLLBACK", StringComparison.OrdinalIgnoreCase);
+        bool mayCommit = StandardSql.MayCommit(sql);
+        Session.MayHaveCommitted = mayCommit && !Branch.IsReadOnly;
+        _mayHaveEnded = mayCommit || (sql.MayHave("ROLLBACK") && sql.Tokens().Any(static one => one.Is("ROLLBACK")));
         (Session.HasFailed, _lastError) = (false, null);
         return true;
     }
@@ -138,17 +136,6 @@ internal sealed partial class OnePhaseBranch(XaBranch branch, OutcomeTable table
 
     protected override Task<bool?> SettleAsync(Guid action, OutcomeQuestion question, CancellationToken cancel) =>
         table.SettleAsync(action, Decider!.Number, cancel);
-
-    private static string TextOf(object? statement) => statement is DbBatch batch
-        ? string.Join("\n;", batch.BatchCommands.Select(one => one.CommandText)) // a command may end with a comment
-        : (statement as DbCommand)?.CommandText ?? "";
-
-    /// <summary>Matches statements that may commit. Some engines commit before DDL.</summary>
-    [GeneratedRegex(@"\b(COMMIT|CALL|EXEC|EXECUTE|CREATE|ALTER|DROP|TRUNCATE)\b", RegexOptions.IgnoreCase)]
-    private static partial Regex MayCommit();
-
-    [GeneratedRegex(@"(^|;)\s*(--.*\n\s*)*(INSERT|UPDATE|DELETE|MERGE)\s", RegexOptions.IgnoreCase)]
-    private static partial Regex Writes();
 
     /// <summary>
     /// Returns why the transaction has ended, or null while the session is still in the transaction that was begun.

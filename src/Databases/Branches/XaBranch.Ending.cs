@@ -1,6 +1,7 @@
 using System.Data;
 using System.Data.Common;
 using Ccr.Client;
+using Ccr.Databases.Contracts.Scanning;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Resources.Xa;
@@ -21,10 +22,12 @@ internal sealed partial class XaBranch
     /// that it has asked to roll back.
     /// </summary>
     /// <param name="statement">The application's command or batch; null for a statement of Ccr.</param>
-    internal void ThrowIfEnds(object? statement)
+    /// <param name="scanner">Reads the statement.</param>
+    internal void ThrowIfEnds(object? statement, SqlScanner? scanner = null)
     {
         // The driver explains a closed connection itself.
-        _rejection ??= (IsConnected ? TwoPhase?.CheckForEarlyEnd() : null) ?? (Ends(statement) ? Of(OwnEnd) : null);
+        _rejection ??= (IsConnected ? TwoPhase?.CheckForEarlyEnd() : null)
+            ?? (scanner is not null && Ends(statement, scanner) ? Of(OwnEnd) : null);
         if (_rejection is { } why)
         {
             Refuse(why);
@@ -39,25 +42,26 @@ internal sealed partial class XaBranch
         return ErrorOf(_rejection, cause: null);
     }
 
-    private bool Ends(object? statement)
+    private bool Ends(object? statement, SqlScanner scanner)
     {
         if (statement is DbBatch batch)
         {
-            return batch.BatchCommands.Any(one => Ends(one.CommandType, one.CommandText));
+            return batch.BatchCommands.Any(one => Ends(one.CommandType, one.CommandText, scanner));
         }
 
-        return statement is DbCommand command && Ends(command.CommandType, command.CommandText);
+        return statement is DbCommand command && Ends(command.CommandType, command.CommandText, scanner);
     }
 
     /// <summary>The text of any other type of command is a name.</summary>
-    private bool Ends(CommandType type, string? text)
+    private bool Ends(CommandType type, string? text, SqlScanner scanner)
     {
         if (type != CommandType.Text || text is null)
         {
             return false;
         }
 
-        _isGuarded = _isGuarded && !text.Contains("ROLLBACK", StringComparison.OrdinalIgnoreCase);
-        return Local is { } session ? session.EndsTransaction(text) : Where.Engine.EndsTransaction(Inner, text);
+        SqlScript sql = new(text, scanner);
+        _isGuarded = _isGuarded && !sql.Any(static statement => statement.Is("ROLLBACK"));
+        return Local is { } session ? session.EndsTransaction(sql) : Where.Engine.EndsTransaction(sql);
     }
 }

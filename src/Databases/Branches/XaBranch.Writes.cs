@@ -1,5 +1,5 @@
-using System.Data.Common;
 using Ccr.Client;
+using Ccr.Databases.Contracts.Scanning;
 
 namespace Ccr.Resources.Xa;
 
@@ -12,10 +12,10 @@ internal sealed partial class XaBranch
     private TransactionContext.Subordinate? _mayHaveWritten;
 
     /// <summary>Called before a statement of the application. Null stands for a lent connection's.</summary>
-    internal void NoteStatement(IDriverStatement? statement, bool callsRoutine)
+    internal void NoteStatement(SqlScript? statement, bool callsRoutine)
     {
         if (Request is { } request && request != _mayHaveWritten && (callsRoutine
-            || statement is not DbCommand { CommandText: var sql } || OutsideStatements.Writes(sql) != false))
+            || statement is not { } sql || SqlVerbs.Writes(sql) != false))
         {
             _mayHaveWritten = request;
         }

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Ccr.Databases.Contracts.Scanning;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Resources.Xa;
@@ -7,7 +8,7 @@ namespace Ccr.Resources.Xa;
 internal interface IBranchGuard
 {
     /// <summary>Returns why the application's SQL must not run, or null. Throws what the driver throws.</summary>
-    ValueTask<Refusal?> CheckAsync(DbConnection connection, string sql, CancellationToken cancel);
+    ValueTask<Refusal?> CheckAsync(DbConnection connection, SqlScript sql, CancellationToken cancel);
 
     /// <summary>Returns why nothing outside the database may follow the branch's commit, or null.</summary>
     Refusal? WhyNoConsequences(DbConnection connection);

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Ccr.Databases.Contracts.Scanning;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Resources.Xa;
@@ -44,8 +45,16 @@ internal interface ISessionDialect
     /// </summary>
     string? TransactionProbeAfter(Exception error) => null;
 
+    /// <summary>
+    /// The scanners that may apply to a text. There are several only if the text depends on a setting of the session
+    /// that the driver does not show. The first one has the server's defaults.
+    /// </summary>
+    /// <param name="sql">The text.</param>
+    /// <param name="session">The driver's open connection, or null if it is unknown.</param>
+    SqlScanner[] ScannersFor(string sql, DbConnection? session) => StandardScanner.Instance.Alone;
+
     /// <summary>True if the SQL would end the session's transaction. False if that cannot be determined.</summary>
-    bool EndsTransaction(DbConnection session, string sql) => false;
+    bool EndsTransaction(SqlScript sql) => false;
 
     /// <summary>True where a pooler may give the session away between the two phases.</summary>
     ValueTask<bool> NeedsPinningAsync(DbConnection connection, CancellationToken cancel) => new(false);
@@ -54,7 +63,7 @@ internal interface ISessionDialect
     /// Tags the transaction, because behind a pooler the session cannot keep a tag. It is called before each statement,
     /// until it returns true.
     /// </summary>
-    bool TagTransaction(DbConnection connection, string tag, string statement) => true;
+    bool TagTransaction(DbConnection connection, string tag, SqlScript next) => true;
 
     /// <summary>True if the server has rejected a connection only because it has too many.</summary>
     bool IsTooManyConnections(DbException error) => false;

@@ -27,7 +27,9 @@ internal sealed record UsualDriver(string Kind, string Package, XaDialect? TwoPh
             IsPreview = true,
         };
 
-    public string Product => TwoPhase?.Product ?? Local!.Product;
+    public ISessionDialect Engine => (ISessionDialect?)TwoPhase ?? Local!;
+
+    public string Product => Engine.Product;
 
     /// <summary>The configuration alone cannot add it, because the code must accept the preview.</summary>
     public bool IsPreview { get; init; }
@@ -40,6 +42,16 @@ internal sealed record UsualDriver(string Kind, string Package, XaDialect? TwoPh
 
     /// <summary>"TYPE, ASSEMBLY".</summary>
     public string Provider => $"{Factory?.TypeName}, {Package}";
+
+    /// <summary>The engine of a driver's connection. Null for a driver that Ccr does not know.</summary>
+    public static ISessionDialect? EngineOf(DbConnection connection) => connection.GetType().Namespace switch
+    {
+        "Npgsql" => Npgsql.Engine,
+        "MySqlConnector" or "MySql.Data.MySqlClient" => MySqlConnector.Engine,
+        "Microsoft.Data.Sqlite" => Sqlite.Engine,
+        "Microsoft.Data.SqlClient" => SqlClient.Engine,
+        _ => null,
+    };
 
     /// <summary>A database that registers itself, with a source that does not enlist.</summary>
     public XaDatabase Make(

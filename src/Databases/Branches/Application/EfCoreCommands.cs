@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using System.Transactions;
 using Ccr.Client;
+using Ccr.Databases.Contracts.Scanning;
 
 namespace Ccr.Resources.Xa;
 
@@ -31,6 +32,7 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
 
     private static volatile Action<StockCommand>? s_inScope;
     private static volatile Action<XaDatabase, string>? s_warn;
+    private static volatile Func<DbConnection, ISessionDialect?>? s_engineOf;
 
     /// <summary>
     /// Watches a database's data source. Call it if Ccr, and not the application, has turned off the source's
@@ -43,9 +45,10 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
     }
 
     /// <summary>Sets the callback for commands on other connections, and the callback that logs warnings.</summary>
-    public static void ReportTo(Action<StockCommand> inScope, Action<XaDatabase, string> warn)
+    public static void ReportTo(
+        Action<StockCommand> inScope, Action<XaDatabase, string> warn, Func<DbConnection, ISessionDialect?> engineOf)
     {
-        (s_inScope, s_warn) = (inScope, warn);
+        (s_engineOf, s_inScope, s_warn) = (engineOf, inScope, warn);
         _ = Subscription.Value;
     }
 
@@ -71,8 +74,8 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
 
         if (DriverTraits.SourceOf(connection) is { } source && Sources.TryGetValue(source, out XaDatabase? database))
         {
-            if (TransactionContext.IsActive && Writes(value.Value) && !IsBranchSession(database, connection)
-                && Warned.TryAdd(database, null))
+            if (TransactionContext.IsActive && Writes(value.Value, database.Engine, connection)
+                && !IsBranchSession(database, connection) && Warned.TryAdd(database, null))
             {
                 Warn(database);
             }
@@ -80,7 +83,8 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
         else if (scope is not null || TransactionContext.Open is not null || EscapedWrites.AreWatched)
         {
             string context = EfCoreNames.Context.ValueOf(value.Value)?.GetType().Name ?? "DbContext";
-            s_inScope?.Invoke(new StockCommand(connection, scope, context, Writes(value.Value)));
+            bool writes = Writes(value.Value, s_engineOf?.Invoke(connection), connection);
+            s_inScope?.Invoke(new StockCommand(connection, scope, context, writes));
         }
     }
 
@@ -125,11 +129,12 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
         }
     }
 
-    private static bool Writes(object? command) => $"{EfCoreNames.CommandSource.ValueOf(command)}" is var source
+    private static bool Writes(object? command, ISessionDialect? engine, DbConnection session) =>
+        $"{EfCoreNames.CommandSource.ValueOf(command)}" is var source
         && source != EfCoreNames.LinqQuery.Name && source != EfCoreNames.SqlQuery.Name
         && source != EfCoreNames.ValueGenerator.Name && source != EfCoreNames.Migrations.Name
         && (EfCoreNames.Command.ValueOf(command) is not DbCommand { CommandText: var sql }
-            || OutsideStatements.Writes(sql) != false);
+            || SqlVerbs.Writes(sql, engine?.ScannersFor(sql, session) ?? StandardScanner.Instance.Alone) != false);
 
     /// <summary>
     /// True for <see cref="XaConnection.Inner"/> and the copies of it that the application has borrowed.

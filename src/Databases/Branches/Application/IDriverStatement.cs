@@ -9,9 +9,6 @@ namespace Ccr.Resources.Xa;
 /// </summary>
 internal interface IDriverStatement
 {
-    /// <summary>The SQL.</summary>
-    string Text => "";
-
     /// <summary>Sets the session and transaction of the next execution.</summary>
     void Use(StatementRoute route)
     {

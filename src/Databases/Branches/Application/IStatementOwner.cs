@@ -1,5 +1,6 @@
 using System.Data;
 using System.Data.Common;
+using Ccr.Databases.Contracts.Scanning;
 
 namespace Ccr.Resources.Xa;
 
@@ -21,13 +22,16 @@ internal interface IStatementOwner
     /// <summary>The settings that follow it into another session; null if it has only one.</summary>
     LastingSettings? Lasting => null;
 
+    /// <summary>The engine and the session of its statements outside any branch; null if Ccr reads none.</summary>
+    (ISessionDialect Engine, DbConnection Session)? Outside => null;
+
     /// <summary>A statement with these effects has succeeded.</summary>
     void Executed(SettingEffects effects)
     {
     }
 
     /// <summary>Called in the turn of a statement that runs outside any branch. It may reject the statement.</summary>
-    ValueTask BeforeOutsideAsync(IDriverStatement statement, SettingEffects? effects, bool blocks) => default;
+    ValueTask BeforeOutsideAsync(SqlScript statement, SettingEffects? effects, bool blocks) => default;
 
     /// <summary>Where a statement is executed now. Throws if that would be the wrong transaction.</summary>
     StatementRoute RouteFor(ManagedStatement statement);

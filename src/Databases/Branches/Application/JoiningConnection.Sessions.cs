@@ -2,6 +2,7 @@ using System.Data;
 using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
 using System.Transactions;
+using Ccr.Databases.Contracts.Scanning;
 
 namespace Ccr.Resources.Xa;
 
@@ -24,6 +25,8 @@ internal partial class JoiningConnection
 
     LastingSettings? IStatementOwner.Lasting => _lasting;
 
+    (ISessionDialect Engine, DbConnection Session)? IStatementOwner.Outside => (_database.Engine, _alone);
+
     /// <summary>Clears the remembered settings for the connection's next user.</summary>
     public void ForgetSettings()
     {
@@ -37,8 +40,11 @@ internal partial class JoiningConnection
         NoteKeptOpen();
     }
 
-    ValueTask IStatementOwner.BeforeOutsideAsync(IDriverStatement statement, SettingEffects? effects, bool blocks) =>
-        _outside.BeforeStatementAsync(statement, effects is { Calls.Count: > 0 }, _transaction?.Pending, blocks);
+    ValueTask IStatementOwner.BeforeOutsideAsync(SqlScript statement, SettingEffects? effects, bool blocks)
+    {
+        _session.Executes(statement);
+        return _outside.BeforeStatementAsync(statement, effects is { Calls.Count: > 0 }, _transaction?.Pending, blocks);
+    }
 
     /// <summary>
     /// Records that the DbContext keeps the connection open. It is also called at a branch's end, because an

@@ -217,7 +217,6 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
         }
 
         Initialize?.Invoke(_alone);
-        _session.Executes(statement.Driver.Text);
         return new StatementRoute(_statements, _alone, transaction);
     }
 

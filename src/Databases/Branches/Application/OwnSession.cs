@@ -1,7 +1,7 @@
 using System.Data;
 using System.Data.Common;
-using System.Text.RegularExpressions;
 using Ccr.Client;
+using Ccr.Databases.Contracts.Scanning;
 
 namespace Ccr.Resources.Xa;
 
@@ -10,17 +10,23 @@ namespace Ccr.Resources.Xa;
 /// </summary>
 /// <param name="connection">The driver's connection.</param>
 /// <param name="keepsSettings">True if <see cref="LastingSettings"/> takes care of the settings.</param>
-internal sealed partial class OwnSession(DbConnection connection, bool keepsSettings)
+internal sealed class OwnSession(DbConnection connection, bool keepsSettings)
 {
+    private static readonly string[] LockFunctions =
+    [
+        "pg_advisory_lock", "pg_advisory_lock_shared", "pg_try_advisory_lock", "pg_try_advisory_lock_shared",
+        "get_lock",
+    ];
+
     private bool _hasNewTypes;
     private bool _hasState;
-    private string? _lastSql;
+    private SqlScript? _lastSql;
 
     /// <summary>
     /// True if the session has settings, temporary tables or locks, which the session of a branch would not have.
     /// </summary>
     public bool HasState => _hasState
-        || (_lastSql is { } sql && (TakesResource().IsMatch(sql) || (!keepsSettings && Sets().IsMatch(sql))));
+        || (_lastSql is { } sql && (sql.Any(TakesResource) || (!keepsSettings && sql.Any(Sets))));
 
     /// <summary>
     /// True if the connection was last opened only to test whether the database exists, or could not be opened.
@@ -29,11 +35,11 @@ internal sealed partial class OwnSession(DbConnection connection, bool keepsSett
 
     public void Opens() => WasProbed = true;
 
-    public void Executes(string sql)
+    public void Executes(SqlScript sql)
     {
         (_hasState, _lastSql) = (HasState, sql); // most sessions are closed after one statement, which is never parsed
-        WasProbed &= sql == "SELECT 1";
-        _hasNewTypes = _hasNewTypes || CreatesType().IsMatch(sql);
+        WasProbed &= sql.Text == "SELECT 1";
+        _hasNewTypes = _hasNewTypes || (sql.MayHave("CREATE") && sql.Any(CreatesType));
     }
 
     public void Closes()
@@ -64,14 +70,13 @@ internal sealed partial class OwnSession(DbConnection connection, bool keepsSett
         }
     }
 
-    [GeneratedRegex(
-        @"(^|;|\*/|--.*\n)\s*CREATE\s+TEMP|\b(pg_(try_)?advisory_lock\w*|GET_LOCK)\s*\(", RegexOptions.IgnoreCase)]
-    private static partial Regex TakesResource();
+    private static bool TakesResource(SqlCursor statement) => SqlScript.CodeOf(statement).Any(static token =>
+        (token.IsAny("TEMP", "TEMPORARY") && token.Follows("CREATE", "REPLACE", "LOCAL", "GLOBAL"))
+        || Array.Exists(LockFunctions, function => token.IsCallOf(function)));
 
-    [GeneratedRegex(
-        @"(^|;|\*/|--.*\n)\s*(SET\s+(?!AUTOCOMMIT\b|LOCAL\b|TRANSACTION\b)|USE\s)", RegexOptions.IgnoreCase)]
-    private static partial Regex Sets();
+    private static bool Sets(SqlCursor statement) =>
+        statement.Is("USE") || (statement.Take("SET") && !statement.IsAny("AUTOCOMMIT", "LOCAL", "TRANSACTION"));
 
-    [GeneratedRegex(@"\bCREATE\s+(TYPE|EXTENSION|DOMAIN)\s", RegexOptions.IgnoreCase)]
-    private static partial Regex CreatesType();
+    private static bool CreatesType(SqlCursor statement) => SqlScript.CodeOf(statement)
+        .Any(static token => token.Follows("CREATE") && token.IsAny("TYPE", "EXTENSION", "DOMAIN"));
 }

@@ -30,8 +30,6 @@ internal sealed class XaBatch(IStatementOwner? owner, DbBatch inner) : DbBatch, 
         set => Managed.DbTransaction = value;
     }
 
-    string IDriverStatement.Text => string.Join(';', inner.BatchCommands.Select(command => command.CommandText));
-
     private ManagedStatement Managed => field ??= new ManagedStatement(owner) { Driver = this };
 
     /// <inheritdoc/>

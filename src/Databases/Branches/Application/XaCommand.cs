@@ -65,8 +65,6 @@ internal sealed class XaCommand(IStatementOwner? owner, DbCommand inner) : DbCom
     /// <inheritdoc/>
     protected override DbParameterCollection DbParameterCollection => inner.Parameters;
 
-    string IDriverStatement.Text => inner.CommandText;
-
     private ManagedStatement Managed => field ??= new ManagedStatement(owner) { Driver = this };
 
     /// <inheritdoc/>

@@ -2,6 +2,7 @@ using System.Data;
 using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
 using Ccr.Client;
+using Ccr.Databases.Contracts.Scanning;
 
 namespace Ccr.Resources.Xa;
 
@@ -111,10 +112,12 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
                 Blocking.Run(WaitForReaderAsync(owner, CancellationToken.None));
             }
 
-            Begin(statement, by);
-            SettingEffects? effects = EffectsOf(by);
-            Blocking.Run(ApplySettingsAsync(statement, effects, owner, blocks: true, CancellationToken.None));
-            Blocking.Run(GuardAsync(by, CancellationToken.None));
+            Begin(statement);
+            SqlScript sql = Blocking.Run(ScanAsync(statement, owner, blocks: true, CancellationToken.None));
+            Admit(sql, by);
+            SettingEffects? effects = EffectsOf(sql, by);
+            Blocking.Run(ApplySettingsAsync(statement, sql, effects, owner, blocks: true, CancellationToken.None));
+            Blocking.Run(GuardAsync(sql, by, CancellationToken.None));
             T result = Keep(DriverSpans.StartOwn(statement, execute, static (own, run) => run(own)), by);
             Blocking.Run(RecordSettingsAsync(effects, owner, blocks: true, CancellationToken.None));
             return result;
@@ -153,10 +156,12 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
                 await WaitForReaderAsync(owner, cancellation).ConfigureAwait(false);
             }
 
-            Begin(statement, by);
-            SettingEffects? effects = EffectsOf(by);
-            await ApplySettingsAsync(statement, effects, owner, blocks: false, cancellation).ConfigureAwait(false);
-            await GuardAsync(by, cancellation).ConfigureAwait(false);
+            Begin(statement);
+            SqlScript sql = await ScanAsync(statement, owner, blocks: false, cancellation).ConfigureAwait(false);
+            Admit(sql, by);
+            SettingEffects? effects = EffectsOf(sql, by);
+            await ApplySettingsAsync(statement, sql, effects, owner, blocks: false, cancellation).ConfigureAwait(false);
+            await GuardAsync(sql, by, cancellation).ConfigureAwait(false);
             T result = Keep(await DriverSpans.StartOwn(statement, cancellation, execute).ConfigureAwait(false), by);
             await RecordSettingsAsync(effects, owner, blocks: false, CancellationToken.None).ConfigureAwait(false);
             return result;
@@ -282,7 +287,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
         return true;
     }
 
-    private void Begin(object? statement, ManagedStatement? by)
+    private void Begin(object? statement)
     {
         _atWork = statement;
         _count++;
@@ -302,7 +307,38 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
         }
 
         _reader = null;
-        branch?.ThrowIfEnds(by?.Driver);
+    }
+
+    /// <summary>Finds the scanner that reads a statement as its session will. Only a rare text needs a query.</summary>
+    private async ValueTask<SqlScript> ScanAsync(
+        object? statement, IStatementOwner? owner, bool blocks, CancellationToken cancellation)
+    {
+        if ((branch is null ? owner?.Outside : (branch.Where.Engine, branch.Inner)) is not var (engine, session))
+        {
+            return SqlScript.Empty;
+        }
+
+        string text = SqlScript.TextOf(statement);
+        bool isOpen = session.State == ConnectionState.Open;
+        SqlScanner[] scanners = engine.ScannersFor(text, isOpen ? session : null);
+        if (scanners.Length == 1 || !isOpen || engine.SessionSettings is not { } sql)
+        {
+            return new(text, scanners[0]);
+        }
+
+        // The session may have the settings of another connection.
+        if (NeedsSettings(effects: null, owner) && Settings is { } settings)
+        {
+            await settings.ApplyAsync(SqlScript.Empty, null, owner, blocks, cancellation).ConfigureAwait(false);
+        }
+
+        SqlScanner? asked = await sql.AskScannerAsync(new(session, blocks, cancellation), text).ConfigureAwait(false);
+        return new(text, asked ?? scanners[0]);
+    }
+
+    private void Admit(SqlScript sql, ManagedStatement? by)
+    {
+        branch?.ThrowIfEnds(by?.Driver, sql.Scanner);
         if (by is not null)
         {
             (branch is null ? null : Savepoint.Of(branch.Name.Action))?.ThrowIfUndone();
@@ -311,54 +347,53 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
 
         if (!_isTagged && branch?.Where is { Sessions.Pins: true, SessionTag: { } tag } pooled)
         {
-            string? text = statement is DbBatch { BatchCommands: [var first, ..] } ? first.CommandText
-                : (statement as DbCommand)?.CommandText;
-            _isTagged = pooled.Engine.TagTransaction(branch.Connection.Inner, tag, text ?? "");
+            _isTagged = pooled.Engine.TagTransaction(branch.Connection.Inner, tag, sql);
         }
     }
 
-    private ValueTask<bool> GuardAsync(ManagedStatement? by, CancellationToken cancellation) =>
-        branch is null ? default : branch.GuardAsync(by?.Driver, cancellation);
+    private ValueTask<bool> GuardAsync(SqlScript sql, ManagedStatement? by, CancellationToken cancellation) =>
+        branch is null || by is null ? default : branch.GuardAsync(sql, cancellation);
 
     private SavepointStack NewStack() => new(database);
 
-    private SettingEffects? EffectsOf(ManagedStatement? by) =>
-        (SettingsSql ?? by?.Owner?.Lasting?.Sql)?.EffectsOf(by?.Driver);
+    private SettingEffects? EffectsOf(SqlScript sql, ManagedStatement? by) =>
+        (SettingsSql ?? by?.Owner?.Lasting?.Sql)?.EffectsOf(by?.Driver, sql);
 
     private async ValueTask<bool> ApplySettingsAsync(
-        object? statement, SettingEffects? effects, IStatementOwner? owner, bool blocks, CancellationToken cancellation)
+        object? statement, SqlScript sql, SettingEffects? effects, IStatementOwner? owner, bool blocks,
+        CancellationToken cancellation)
     {
         if (RunAttempt.Fence is { HasFailed: true } && branch?.Connection.Scope is not null
-            && statement is IDriverStatement stale)
+            && statement is IDriverStatement)
         {
-            await OutsideStatements.CheckInScopeAsync(database, stale, effects is { Calls.Count: > 0 })
+            await OutsideStatements.CheckInScopeAsync(database, sql, effects is { Calls.Count: > 0 })
                 .ConfigureAwait(false);
         }
 
-        if (statement is IDriverStatement own)
+        if (statement is IDriverStatement)
         {
-            branch?.NoteStatement(own, effects is { Calls.Count: > 0 });
+            branch?.NoteStatement(sql, effects is { Calls.Count: > 0 });
         }
 
         if (branch is { Local: not null })
         {
-            return await branch.OnePhase!.BeforeStatementAsync(statement, owner, blocks, cancellation)
+            return await branch.OnePhase!.BeforeStatementAsync(statement, sql, owner, blocks, cancellation)
                 .ConfigureAwait(false);
         }
 
-        if (branch is null && owner is not null && statement is IDriverStatement outside)
+        if (branch is null && owner is not null && statement is IDriverStatement)
         {
-            await owner.BeforeOutsideAsync(outside, effects, blocks).ConfigureAwait(false);
+            await owner.BeforeOutsideAsync(sql, effects, blocks).ConfigureAwait(false);
         }
 
         if (owner?.Lasting is { HasLost: true } lasting)
         {
-            await lasting.ThrowIfLostAsync(statement, effects, Settings?.SessionOf(blocks, cancellation))
+            await lasting.ThrowIfLostAsync(sql, effects, Settings?.SessionOf(blocks, cancellation))
                 .ConfigureAwait(false);
         }
 
         return NeedsSettings(effects, owner) && Settings is { } settings
-            && await settings.ApplyAsync(statement, effects, owner, blocks, cancellation).ConfigureAwait(false);
+            && await settings.ApplyAsync(sql, effects, owner, blocks, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>False while only the branch's own connection has worked, and has touched no setting.</summary>

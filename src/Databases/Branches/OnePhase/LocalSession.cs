@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Ccr.Databases.Contracts.Scanning;
 
 namespace Ccr.Resources.Xa;
 
@@ -58,7 +59,7 @@ internal class LocalSession(DecisionDialect dialect, DbConnection connection, Db
             : null;
 
     /// <summary>Called once for each text that the application executes. True rejects it.</summary>
-    public virtual bool EndsTransaction(string sql) => StandardSql.EndsTransaction(sql);
+    public virtual bool EndsTransaction(SqlScript sql) => StandardSql.EndsTransaction(sql);
 
     /// <summary>Called before each statement, and before the commit. Any result but Active is final.</summary>
     /// <param name="isInDoubt">

@@ -1,4 +1,4 @@
-using System.Text.RegularExpressions;
+using Ccr.Databases.Contracts.Scanning;
 
 namespace Ccr.Resources.Xa;
 
@@ -7,37 +7,51 @@ namespace Ccr.Resources.Xa;
 /// past the start of a routine's body, because each engine ends one in its own way. What it misses there,
 /// <see cref="LocalSession.CheckAsync"/> finds afterwards.
 /// </summary>
-internal static partial class StandardSql
+internal static class StandardSql
 {
-    private const RegexOptions Options = RegexOptions.IgnoreCase | RegexOptions.CultureInvariant
-        | RegexOptions.ExplicitCapture | RegexOptions.IgnorePatternWhitespace;
-
-    public static bool EndsTransaction(string sql)
+    public static bool EndsTransaction(SqlScript sql)
     {
-        if (!Keyword().IsMatch(sql))
+        if (!sql.MayHave("COMMIT") && !sql.MayHave("ROLLBACK") && !sql.MayHave("END"))
         {
             return false;
         }
 
-        // A quoted name stays a word, because it may be that of a savepoint.
-        string code =
-            OutsideStatements.Quoted().Replace(sql, static text => text.ValueSpan[0] is '-' or '/' ? " " : " _ ");
-        code = Body().Match(code) is { Success: true } body ? code[..body.Index] : code;
-        return Ending().Matches(code)
-            .Any(one => !one.Groups["end"].Success || !Block().IsMatch(code.AsSpan(0, one.Index)));
+        bool isInBlock = false; // END then closes that block
+        foreach (SqlCursor statement in sql.Statements())
+        {
+            if (DefinesRoutine(statement))
+            {
+                return false;
+            }
+
+            SqlCursor words = statement;
+            if (words.Take("ROLLBACK") || (!isInBlock && words.Take("END")))
+            {
+                words.Take("WORK", "TRANSACTION");
+                if (words.IsAtEnd || words.Is("AND"))
+                {
+                    return true;
+                }
+            }
+            else if (words.Is("COMMIT"))
+            {
+                return true;
+            }
+
+            isInBlock = isInBlock || SqlScript.CodeOf(statement).Any(BeginsBlock);
+        }
+
+        return false;
     }
 
-    [GeneratedRegex(@"\b(COMMIT|ROLLBACK|END)\b", Options)]
-    private static partial Regex Keyword();
+    /// <summary>True if a statement may commit. Some engines commit before DDL, and a routine or a block may.</summary>
+    public static bool MayCommit(SqlScript sql) => sql.Any(static statement => statement.Is("DO"))
+        || sql.Tokens().Any(static token => token.IsAny(
+            "COMMIT", "CALL", "EXEC", "EXECUTE", "sp_executesql", "CREATE", "ALTER", "DROP", "TRUNCATE"));
 
-    [GeneratedRegex(@"\b(CREATE|ALTER)\b[^;(]*?\b(PROC|PROCEDURE|FUNCTION|TRIGGER|PACKAGE|EVENT)\b | \$\w*\$", Options)]
-    private static partial Regex Body();
+    private static bool DefinesRoutine(SqlCursor words) => words.Take("CREATE", "ALTER", "RECREATE")
+        && words.SkipTo("(", "PROC", "PROCEDURE", "FUNCTION", "TRIGGER", "PACKAGE", "EVENT") && !words.Is("(");
 
-    /// <summary>After the start of a block, END closes that block.</summary>
-    [GeneratedRegex(@"\bBEGIN\b(?!\s*(;|(WORK|TRANSACTION|DEFERRED|IMMEDIATE|EXCLUSIVE)\b))", Options)]
-    private static partial Regex Block();
-
-    [GeneratedRegex(
-        @"(^|;)\s*(COMMIT\b | (ROLLBACK|(?<end>END))(\s+(WORK|TRANSACTION))?(?=\s*(;|$)|\s+AND\b))", Options)]
-    private static partial Regex Ending();
+    private static bool BeginsBlock(SqlCursor words) => words.Take("BEGIN") && !words.IsAtEnd
+        && !words.IsAny("WORK", "TRANSACTION", "DEFERRED", "IMMEDIATE", "EXCLUSIVE");
 }

@@ -1,5 +1,4 @@
-using System.Data.Common;
-using System.Text.RegularExpressions;
+using Ccr.Databases.Contracts.Scanning;
 
 namespace Ccr.Resources.Xa;
 
@@ -146,15 +145,15 @@ internal sealed class LastingSettings(XaDatabase database, SettingsSql sql)
     /// Rejects a statement that may depend on a lost setting. A statement that makes a setting may always run. The
     /// statement has exclusive use of the session during the call.
     /// </summary>
-    /// <param name="statement">A command or a batch.</param>
+    /// <param name="statement">The SQL of a command or a batch.</param>
     /// <param name="effects">The statement's effects.</param>
     /// <param name="session">
     /// A branch's session. Null outside a transaction, where the entries were classified when the connection opened.
     /// </param>
-    public async Task ThrowIfLostAsync(object? statement, SettingEffects? effects, SettingsSession? session)
+    public async Task ThrowIfLostAsync(SqlScript statement, SettingEffects? effects, SettingsSession? session)
     {
-        string text = (statement as IDriverStatement)?.Text.TrimStart() ?? "";
-        if (text.Length == 0 || effects is { Lasting: [_, ..] } || (statement is DbCommand && RunsFirst(text)))
+        // SET and LOCK must precede every query of their transaction, including the catalog query.
+        if (statement.First.IsAtEndOfText || effects is { Lasting: [_, ..] } || statement.IsOnly("SET", "LOCK"))
         {
             return;
         }
@@ -172,15 +171,8 @@ internal sealed class LastingSettings(XaDatabase database, SettingsSql sql)
                 + $"cannot restore {what} there. Nothing was executed. Set it again, or close the connection first.");
         }
 
-        bool IsMentioned(string name) => Regex.IsMatch(text, $@"{Regex.Escape(name)}\b", RegexOptions.IgnoreCase);
+        bool IsMentioned(string name) => sql.Mentions(statement, name);
     }
-
-    /// <summary>
-    /// True for a single SET or LOCK. Such a statement must precede every query of its transaction, including the
-    /// catalog query.
-    /// </summary>
-    private static bool RunsFirst(string text) => !text.TrimEnd().TrimEnd(';').Contains(';', StringComparison.Ordinal)
-        && ((string[])["SET ", "LOCK "]).Any(verb => text.StartsWith(verb, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>
     /// If this login may not read the body of the entry's routine, returns an entry for all user variables. Otherwise

@@ -1,17 +1,14 @@
 using System.Collections.Frozen;
-using System.Data;
 using System.Data.Common;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
+using Ccr.Databases.Contracts.Scanning;
 
 namespace Ccr.Resources.Xa;
 
 /// <summary>How one database product changes, reads and restores the settings of a session.</summary>
 internal abstract partial class SettingsSql
 {
-    protected const RegexOptions Options = RegexOptions.IgnoreCase | RegexOptions.CultureInvariant
-        | RegexOptions.ExplicitCapture | RegexOptions.IgnorePatternWhitespace;
-
     private const int NameLengthMax = 127;
 
     private static readonly TimeSpan CacheLifetime = TimeSpan.FromSeconds(10);
@@ -36,23 +33,27 @@ internal abstract partial class SettingsSql
     /// <summary>
     /// Returns the effects of a command or batch. Null if it has nothing to do with settings, which is the usual case.
     /// </summary>
-    public SettingEffects? EffectsOf(object? statement)
+    public SettingEffects? EffectsOf(object? statement, SqlScript sql)
     {
         SettingEffects? effects = null;
         if (statement is DbCommand command)
         {
-            Parse(command.CommandText, command.CommandType, command.Parameters, ref effects);
+            Parse(sql, command.Parameters, ref effects);
         }
         else if (statement is DbBatch batch)
         {
             foreach (DbBatchCommand part in batch.BatchCommands)
             {
-                Parse(part.CommandText, part.CommandType, part.Parameters, ref effects);
+                string text = SqlScript.TextOf(part.CommandType, part.CommandText);
+                Parse(sql with { Text = text }, part.Parameters, ref effects);
             }
         }
 
         return effects;
     }
+
+    /// <summary>Asks the session how it reads a text. Null if the question would change the text's result.</summary>
+    public abstract Task<SqlScanner?> AskScannerAsync(SettingsSession session, string sql);
 
     public async ValueTask<SettingsCatalog> CatalogAsync(XaDatabase database, SettingsSession session)
     {
@@ -79,6 +80,9 @@ internal abstract partial class SettingsSql
     /// <summary>True for a setting that may affect a statement that does not mention it.</summary>
     public abstract bool AffectsAll(SettingsCatalog catalog, string name);
 
+    /// <summary>True if the SQL names a setting for which <see cref="AffectsAll"/> is false.</summary>
+    public virtual bool Mentions(SqlScript sql, string name) => false;
+
     /// <summary>False for a name that was taken for a setting, such as a column's in a routine's UPDATE.</summary>
     public bool IsSetting(SettingsCatalog catalog, string name) => name is ['@', ..] || AffectsAll(catalog, name);
 
@@ -97,22 +101,23 @@ internal abstract partial class SettingsSql
     /// <param name="sql">A command's text, or a routine's body.</param>
     /// <param name="parameters">Null for a routine's body.</param>
     /// <param name="effects">Receives the effects. It is created when the first effect is found.</param>
-    protected abstract void FindChanges(string sql, DbParameterCollection? parameters, ref SettingEffects? effects);
+    protected abstract void FindChanges(SqlScript sql, DbParameterCollection? parameters, ref SettingEffects? effects);
 
     protected abstract Task<SettingsCatalog> ReadCatalogAsync(SettingsSession session);
 
-    protected SettingEffects EffectsOfRoutine(string body)
+    protected SettingEffects EffectsOfRoutine(SqlScript body)
     {
         SettingEffects? effects = null;
         FindChanges(body, null, ref effects);
-        FindCalls(body, 0, null, ref effects);
+        FindCalls(body.TokensOfBody(), null, ref effects);
         return effects ?? new();
     }
 
     /// <summary>The words in literals and parameters. Placeholders such as %s separate words.</summary>
-    protected static IEnumerable<string> WordsOf(string sql, DbParameterCollection? parameters) =>
-        (parameters?.Cast<DbParameter>().Select(parameter => parameter.Value).OfType<string>() ?? [])
-            .Concat(Literal().Matches(sql).Select(literal => literal.Value))
+    protected static IEnumerable<string> WordsOf(IEnumerable<SqlCursor> tokens, DbParameterCollection? parameters) =>
+        (parameters?.Cast<DbParameter>().Select(parameter => parameter.Value) ?? [])
+            .Concat(tokens.Where(token => token.Kind == TokenKind.Literal).Select(literal => literal.Value))
+            .OfType<string>()
             .SelectMany(text => Word().Matches(text.Length > 4 * NameLengthMax ? "" : text))
             .Select(word => word.Value.ToLowerInvariant()).Where(word => word.Length <= NameLengthMax);
 
@@ -120,54 +125,43 @@ internal abstract partial class SettingsSql
         parameters?.Cast<DbParameter>().FirstOrDefault(parameter =>
             name.Equals(parameter.ParameterName.TrimStart('@', ':', '?'), StringComparison.OrdinalIgnoreCase));
 
-    /// <summary>Replaces a match with spaces, so that all positions stay.</summary>
-    protected static string Blank(Match match) => new(' ', match.Length);
-
-    private void Parse(string? text, CommandType type, DbParameterCollection parameters, ref SettingEffects? effects)
+    private void Parse(SqlScript sql, DbParameterCollection parameters, ref SettingEffects? effects)
     {
-        string sql = type == CommandType.StoredProcedure ? $"CALL {text}()" : text ?? "";
         FindChanges(sql, parameters, ref effects);
-        if (IsTransactional && Rollback().IsMatch(sql))
+        if (IsTransactional && sql.MayHave("ROLLBACK") && sql.Any(static statement => statement.Is("ROLLBACK")))
         {
             (effects ??= new()).RollsBack = true;
         }
 
-        foreach (ValueMatch first in MayCall().EnumerateMatches(sql))
+        if (!sql.Text.Contains('(', StringComparison.Ordinal))
         {
-            FindCalls(sql, first.Index, parameters, ref effects);
-            break;
+            return;
+        }
+
+        for (SqlCursor statement = sql.First; !statement.IsAtEndOfText; statement.NextStatement())
+        {
+            if (SqlVerbs.VerbOf(statement).IsAny("SELECT", "CALL", "DO", "WITH"))
+            {
+                FindCalls(SqlScript.CodeOf(statement), parameters, ref effects);
+            }
         }
     }
 
-    private static void FindCalls(string sql, int from, DbParameterCollection? parameters, ref SettingEffects? effects)
+    private static void FindCalls(
+        IEnumerable<SqlCursor> tokens, DbParameterCollection? parameters, ref SettingEffects? effects)
     {
         string[]? words = null;
-        for (int at = sql.IndexOf('(', from); at >= 0; at = sql.IndexOf('(', at + 1))
+        foreach (SqlCursor token in tokens)
         {
-            ReadOnlySpan<char> before = sql.AsSpan(0, at).TrimEnd().TrimEnd("\"`");
-            int start = before.Length;
-            while (start > 0 && (char.IsLetterOrDigit(before[start - 1]) || before[start - 1] is '_' or '$'))
+            if (token.Is("(") && token.Before is { IsName: true } name && !Keywords.Contains(name.Text)
+                && name.Value is [_, ..] routine)
             {
-                start--;
-            }
-
-            if (start < before.Length && !Keywords.Contains(before[start..]))
-            {
-                (effects ??= new()).AddCall(before[start..].ToString(), words ??= [.. WordsOf(sql, parameters)]);
+                (effects ??= new()).AddCall(routine, words ??= [.. WordsOf(tokens, parameters)]);
             }
         }
     }
 
-    [GeneratedRegex(@"(^|;|\*/|--.*\n)\s*(SELECT|CALL|DO|WITH)\b", Options)]
-    private static partial Regex MayCall();
-
-    [GeneratedRegex(@"ROLLBACK\b(?<=(^|;|\*/|--.*\n)\s*ROLLBACK)", Options)]
-    private static partial Regex Rollback();
-
-    [GeneratedRegex("'(?>[^']+|'')*'", Options)]
-    private static partial Regex Literal();
-
-    [GeneratedRegex(@"(?<!%)[\w.]+", Options)]
+    [GeneratedRegex(@"(?<!%)[\w.]+")]
     private static partial Regex Word();
 
     private sealed record CachedCatalog(SettingsCatalog Catalog, long At);

@@ -1,4 +1,4 @@
-using System.Data.Common;
+using Ccr.Databases.Contracts.Scanning;
 using Values = System.Collections.Generic.Dictionary<string, object?>;
 
 namespace Ccr.Resources.Xa;
@@ -89,7 +89,7 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
     /// Applies a connection's settings before its statement runs. The statement has exclusive use of the session.
     /// </summary>
     public ValueTask<bool> ApplyAsync(
-        object? statement, SettingEffects? effects, IStatementOwner? owner, bool blocks, CancellationToken cancel)
+        SqlScript statement, SettingEffects? effects, IStatementOwner? owner, bool blocks, CancellationToken cancel)
     {
         ConnectionSettings next = owner?.Settings ?? _managed;
         _current ??= next.Session;
@@ -107,7 +107,7 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
             return default;
         }
 
-        if (IsRollback(statement))
+        if (statement.IsOnly("ROLLBACK"))
         {
             RollsBack();
             return default; // after an error, the session accepts no other statement
@@ -135,10 +135,6 @@ internal sealed partial class SharedSettings(XaBranch branch, SettingsSql sql)
 
     public SettingsSession SessionOf(bool blocks, CancellationToken cancel) =>
         new(branch.Connection.Inner, blocks, cancel);
-
-    private static bool IsRollback(object? statement) => statement is DbCommand { CommandText: { } text }
-        && text.TrimStart().StartsWith("ROLLBACK", StringComparison.OrdinalIgnoreCase)
-        && !text.TrimEnd().TrimEnd(';').Contains(';', StringComparison.Ordinal);
 
     private void Executes(ConnectionSettings connection, SettingEffects? effects, bool callsSetter = false)
     {

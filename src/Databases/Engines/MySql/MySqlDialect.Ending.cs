@@ -1,5 +1,6 @@
 using System.Data.Common;
-using System.Text.RegularExpressions;
+using Ccr.Databases.Contracts.Scanning;
+using Ccr.Databases.Engines.MySql;
 
 namespace Ccr.Resources.Xa;
 
@@ -7,43 +8,55 @@ namespace Ccr.Resources.Xa;
 // catch that error and commit. In a read-only branch, the server executes them.
 public sealed partial class MySqlDialect
 {
-    private const RegexOptions Options = RegexOptions.IgnoreCase | RegexOptions.CultureInvariant
-        | RegexOptions.ExplicitCapture | RegexOptions.IgnorePatternWhitespace;
-
     /// <summary>These commit implicitly, or end the transaction, in every form.</summary>
-    private const string Always =
-        "COMMIT|START|STOP|ALTER|RENAME|TRUNCATE|GRANT|REVOKE|LOCK|OPTIMIZE|REPAIR|CHECK|FLUSH|INSTALL|UNINSTALL";
+    private static readonly string[] AlwaysEnding =
+    [
+        "COMMIT", "START", "STOP", "ALTER", "RENAME", "TRUNCATE", "GRANT", "REVOKE", "LOCK", "OPTIMIZE", "REPAIR",
+        "CHECK", "FLUSH", "INSTALL", "UNINSTALL",
+    ];
 
-    bool ISessionDialect.EndsTransaction(DbConnection session, string sql) => EndsTransaction(sql);
+    SqlScanner[] ISessionDialect.ScannersFor(string sql, DbConnection? session) => MySqlScanner.AllFor(sql, session);
 
     /// <summary>The body of a routine needs no rule, because its definition commits.</summary>
-    internal static bool EndsTransaction(string sql) => MayEnd().IsMatch(sql) && Ending().IsMatch(CodeOf(sql));
+    bool ISessionDialect.EndsTransaction(SqlScript sql) =>
+        sql.Any(static statement => EndsTransaction(SqlVerbs.VerbOf(statement)));
 
-    /// <summary>Removes literals, quoted names and comments. The server executes a versioned comment.</summary>
-    private static string CodeOf(string sql) => MySqlSettings.TextOrComment().Replace(sql, static text =>
-        Versioned().Match(text.Value) is { Success: true } start ? $" {CodeOf(text.Value[start.Length..^2])} " : " ");
+    private static bool EndsTransaction(SqlCursor words)
+    {
+        if (words.Take("ROLLBACK"))
+        {
+            words.Take("WORK");
+            return !words.Is("TO");
+        }
 
-    /// <summary>Spares ordinary SQL the removal of its literals and comments.</summary>
-    [GeneratedRegex(
-        $@"(^|[;/\n]|!\d*|FOR)\s*({Always}|ROLLBACK|XA|BEGIN|CREATE|DROP|ANALYZE|RESET|SET\s+PASSWORD)\b", Options)]
-    private static partial Regex MayEnd();
+        if (words.Take("BEGIN"))
+        {
+            words.Take("WORK");
+            return words.IsAtEnd;
+        }
 
-    [GeneratedRegex(
-        $"""
-        (^|;)\s*(SET\s+STATEMENT\b[^;]*?\bFOR\s+)?
-        ( ({Always})\b
-        | ROLLBACK\b(?!(\s+WORK)?\s+TO\b)
-        | XA\b(?!\s+RECOVER\b)
-        | BEGIN(\s+WORK)?\s*(;|$)
-        | CREATE\b(?!(\s+OR\s+REPLACE)?\s+TEMPORARY\s+TABLE\b)
-        | DROP\b(?!\s+(TEMPORARY|PREPARE)\b)
-        | ANALYZE(\s+(LOCAL|NO_WRITE_TO_BINLOG))?\s+TABLES?\b
-        | RESET\b(?!\s+PERSIST\b)
-        | SET\s+PASSWORD\s*(FOR\b|=\s*(PASSWORD\b|;|$)) )
-        """,
-        Options)]
-    private static partial Regex Ending();
+        if (words.Take("CREATE"))
+        {
+            bool isValid = !words.Take("OR") || words.Take("REPLACE");
+            return !(isValid && words.Take("TEMPORARY") && words.Is("TABLE"));
+        }
 
-    [GeneratedRegex(@"^/\*M?!\d*(?=[\s\S]*\*/)", Options)]
-    private static partial Regex Versioned();
+        if (words.Take("ANALYZE"))
+        {
+            words.Take("LOCAL", "NO_WRITE_TO_BINLOG");
+            return words.IsAny("TABLE", "TABLES");
+        }
+
+        if (words.Take("SET"))
+        {
+            // The parameter of a routine may be called "password" too.
+            return words.Take("PASSWORD") && (words.IsAny("FOR", "TO") || (words.Take("=")
+                && (words.Is("PASSWORD") || words.Kind is TokenKind.Literal or TokenKind.QuotedName)));
+        }
+
+        return words.IsAny(AlwaysEnding)
+            || (words.Is("XA") && !words.Next.Is("RECOVER"))
+            || (words.Is("DROP") && !words.Next.IsAny("TEMPORARY", "PREPARE"))
+            || (words.Is("RESET") && !words.Next.Is("PERSIST"));
+    }
 }

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Ccr.Databases.Contracts.Scanning;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Databases;
 
@@ -10,7 +11,7 @@ internal sealed class MySqlGuard(MySqlDialect dialect, XaDatabase database) : IB
     private readonly TableEngines _tables = new(database.Time);
     private readonly ReplicaWait _replica = new(database);
 
-    public async ValueTask<Refusal?> CheckAsync(DbConnection connection, string sql, CancellationToken cancel)
+    public async ValueTask<Refusal?> CheckAsync(DbConnection connection, SqlScript sql, CancellationToken cancel)
     {
         foreach (WrittenTable table in WrittenTables.Of(sql))
         {

@@ -1,7 +1,8 @@
 using System.Collections.Concurrent;
 using System.Data.Common;
-using System.Text.RegularExpressions;
 using Ccr.Client;
+using Ccr.Databases.Contracts.Scanning;
+using Ccr.Databases.Engines.MySql;
 
 namespace Ccr.Resources.Xa;
 
@@ -9,7 +10,7 @@ namespace Ccr.Resources.Xa;
 /// Finds out whether a table has transactions. It asks the branch's session with SHOW CREATE TABLE, which resolves the
 /// name as the statement will. In MySQL, a query of information_schema would take the transaction's snapshot early.
 /// </summary>
-internal sealed partial class TableEngines(TimeProvider time)
+internal sealed class TableEngines(TimeProvider time)
 {
     /// <summary>How long a table is trusted to keep its engine.</summary>
     private const int TrustedMs = 1_000;
@@ -47,22 +48,21 @@ internal sealed partial class TableEngines(TimeProvider time)
             return null; // the statement will fail for the same name, unless it creates a temporary table first
         }
 
-        string engine = Engine().Match(definition).Groups[1].Value;
+        string engine = EngineOf(definition);
         if (engine is "" or "InnoDB" || !await LacksTransactionsAsync(connection, engine, cancel).ConfigureAwait(false))
         {
             trusted.Tables[key] = true;
             return null;
         }
 
-        return table.Column is null || Column().Matches(definition).Any(
-            one => one.Groups[1].Value.Equals(table.Column, StringComparison.OrdinalIgnoreCase)) ? engine : null;
+        return table.Column is null || HasColumn(definition, table.Column) ? engine : null;
     }
 
     /// <summary>Empty for a view, and for a temporary table, which ends with its session.</summary>
     private static async Task<string> DefinitionAsync(DbConnection connection, string table, CancellationToken cancel)
     {
         string definition = await ShowAsync().ConfigureAwait(false);
-        if (definition is "" || Engine().IsMatch(definition))
+        if (definition is "" || EngineOf(definition) is not "")
         {
             return definition;
         }
@@ -95,11 +95,33 @@ internal sealed partial class TableEngines(TimeProvider time)
             row => row.Text(0).Equals(engine, StringComparison.OrdinalIgnoreCase) && row.Text(3) == "YES", cancel)
             .ConfigureAwait(false)).TrueForAll(static hasTransactions => !hasTransactions);
 
-    [GeneratedRegex(@"^\).*?\bENGINE=(\w+)", RegexOptions.Multiline)]
-    private static partial Regex Engine();
+    /// <summary>Empty if the definition names none.</summary>
+    private static string EngineOf(string definition)
+    {
+        SqlCursor words = ColumnsOf(definition);
+        return words.SkipTo("ENGINE") && words.Next.Is("=") ? words.Next.Next.Value! : "";
+    }
 
-    [GeneratedRegex("""^  [`"]?((?<=[`"])[^`"]+|\w+)""", RegexOptions.Multiline)]
-    private static partial Regex Column();
+    private static bool HasColumn(string definition, string column)
+    {
+        for (SqlCursor words = ColumnsOf(definition); words.Take("(", ","); words.SkipTo(",", ")"))
+        {
+            if (column.Equals(words.Value, StringComparison.OrdinalIgnoreCase))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Returns the parenthesis before the columns. The server writes double quotes only for names.</summary>
+    private static SqlCursor ColumnsOf(string definition)
+    {
+        SqlCursor words = new SqlScript(definition, MySqlScanner.ForDefinitions).First;
+        words.SkipTo("(");
+        return words;
+    }
 
     /// <summary>The tables that were found harmless, each with the session's database.</summary>
     private sealed record Trusted(long UntilMs, ConcurrentDictionary<(string Database, string Table), bool> Tables);

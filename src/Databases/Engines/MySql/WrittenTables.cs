@@ -1,4 +1,6 @@
-using System.Text.RegularExpressions;
+using System.Buffers;
+using Ccr.Databases.Contracts.Scanning;
+using Ccr.Databases.Engines.MySql;
 
 namespace Ccr.Resources.Xa;
 
@@ -11,101 +13,84 @@ internal readonly record struct WrittenTable(string Name, string? Column = null)
 /// Finds the targets of INSERT, REPLACE, UPDATE, DELETE and LOAD in the SQL of MySQL and MariaDB. It does not see the
 /// writes of routines, triggers, views and dynamic SQL.
 /// </summary>
-internal sealed partial class WrittenTables
+internal sealed class WrittenTables
 {
-    private const RegexOptions Options = RegexOptions.IgnoreCase | RegexOptions.CultureInvariant
-        | RegexOptions.ExplicitCapture | RegexOptions.IgnorePatternWhitespace;
-
     private const int CacheSize = 256, CachedCharsMax = 2_000;
 
     /// <summary>An application repeats a few texts. A text replaces the one with the same hash.</summary>
     private static readonly Parsed?[] Cache = new Parsed?[CacheSize];
 
-    private readonly string _sql;
-    private readonly List<Range> _tokens = [];
+    private static readonly SearchValues<string> Verbs =
+        SearchValues.Create(["INSERT", "REPLACE", "UPDATE", "DELETE", "LOAD"], StringComparison.OrdinalIgnoreCase);
+
     private readonly List<WrittenTable> _found = [];
     private string? _database;
-    private int _at;
-
-    private WrittenTables(string sql)
-    {
-        _sql = sql;
-        foreach (ValueMatch token in Token().EnumerateMatches(sql))
-        {
-            if (sql.AsSpan(token.Index, token.Length) is not (['/', '*', ..] or ['-', '-', ..] or ['#', ..] or "*/"))
-            {
-                _tokens.Add(token.Index..(token.Index + token.Length));
-            }
-        }
-    }
-
-    private bool IsAtEnd => _at >= _tokens.Count || Is(";");
-
-    private bool IsAtName => TextAt(0) is [var first, ..] && (first is '`' or '"' or '_' or '$' or > '\x7f'
-        || char.IsAsciiLetterOrDigit(first));
+    private SqlCursor _words;
 
     /// <summary>
     /// Returns none if the first statement reads ROW_COUNT(), because a look at a table would change that value.
     /// </summary>
-    public static WrittenTable[] Of(string sql)
+    public static WrittenTable[] Of(SqlScript sql)
     {
-        if (sql.Length > CachedCharsMax)
+        if (sql.Text.Length > CachedCharsMax)
         {
             return Parse(sql);
         }
 
-        ref Parsed? cached = ref Cache[(uint)StringComparer.Ordinal.GetHashCode(sql) % CacheSize];
+        ref Parsed? cached = ref Cache[(uint)StringComparer.Ordinal.GetHashCode(sql.Text) % CacheSize];
         return (cached is { } known && known.Sql == sql ? known : cached = new(sql, Parse(sql))).Tables;
     }
 
-    private static WrittenTable[] Parse(string sql) =>
-        MayWrite().IsMatch(sql) ? [.. new WrittenTables(sql).Read()] : [];
-
-    private List<WrittenTable> Read()
+    private static WrittenTable[] Parse(SqlScript sql)
     {
-        for (; !IsAtEnd; _at++)
+        if (!sql.Text.AsSpan().ContainsAny(Verbs)
+            || SqlScript.CodeOf(sql.First).Any(static token => token.IsCallOf("ROW_COUNT")))
         {
-            if (Is("ROW_COUNT") && Is("(", 1))
-            {
-                return [];
-            }
+            return [];
         }
 
-        for (_at = 0; _at < _tokens.Count; _at++)
+        WrittenTables tables = new();
+        foreach (SqlCursor statement in sql.Statements())
         {
-            ReadStatement();
+            tables.ReadStatement(statement);
         }
 
-        return _found;
+        return [.. tables._found];
     }
 
-    /// <summary>The verb need not be the first word, as after WITH, SET STATEMENT or IF ... THEN.</summary>
-    private void ReadStatement()
+    /// <summary>The verb need not be the first word, as after WITH or IF ... THEN.</summary>
+    private void ReadStatement(SqlCursor statement)
     {
-        _database = Take("USE") && IsAtName ? TakeName()[0] : _database;
-        bool isDone = IsAny(["EXPLAIN", "DESCRIBE", "DESC", "SHOW", "CREATE", "SELECT"]), isSet = Is("SET");
-        while (!IsAtEnd)
+        _words = SqlVerbs.VerbOf(statement);
+        if (_words.Take("USE") && _words.IsName)
         {
-            isDone = isDone || (!Is(".", -1) && (isSet || !Is("FOR", -1)) && ReadWrite());
-            Skip();
+            _database = _words.Value;
+        }
+
+        bool isDone = _words.IsAny("EXPLAIN", "DESCRIBE", "DESC", "SHOW", "CREATE", "SELECT") || ReadWrite();
+        while (!isDone && !_words.IsAtEnd)
+        {
+            _words.Skip();
+            isDone = !_words.Follows(".", "FOR", "?") && ReadWrite();
         }
     }
 
     private bool ReadWrite()
     {
-        if (Take("UPDATE"))
+        if (_words.Take("UPDATE"))
         {
-            SkipAny(["LOW_PRIORITY", "IGNORE"]);
+            SkipAny("LOW_PRIORITY", "IGNORE");
             ReadAssignments(ReadReferences());
         }
-        else if (Take("DELETE"))
+        else if (_words.Take("DELETE"))
         {
             ReadDelete();
         }
-        else if ((IsAny(["INSERT", "REPLACE"]) && !Is("(", 1)) || (Is("INTO") && Is("TABLE", 1)))
+        else if ((_words.IsAny("INSERT", "REPLACE") && !_words.Next.Is("("))
+            || (_words.Is("INTO") && _words.Next.Is("TABLE")))
         {
-            _at++;
-            SkipAny(["LOW_PRIORITY", "DELAYED", "HIGH_PRIORITY", "IGNORE", "INTO", "TABLE"]);
+            _words.Advance();
+            SkipAny("LOW_PRIORITY", "DELAYED", "HIGH_PRIORITY", "IGNORE", "INTO", "TABLE");
             Add(TakeName());
         }
         else
@@ -118,16 +103,16 @@ internal sealed partial class WrittenTables
 
     private void ReadDelete()
     {
-        SkipAny(["LOW_PRIORITY", "QUICK", "IGNORE"]);
-        Take("FROM");
+        SkipAny("LOW_PRIORITY", "QUICK", "IGNORE");
+        _words.Take("FROM");
         List<string[]> targets = [];
         do
         {
             targets.Add(TakeName());
         }
-        while (Take(","));
+        while (_words.Take(","));
 
-        List<Reference> references = Take("FROM") || Take("USING") ? ReadReferences() : [];
+        List<Reference> references = _words.Take("FROM", "USING") ? ReadReferences() : [];
         targets.ForEach(target => Add(Resolve(target, references)));
     }
 
@@ -135,29 +120,29 @@ internal sealed partial class WrittenTables
     private List<Reference> ReadReferences()
     {
         List<Reference> references = [];
-        for (bool expectsTable = true; !IsAtEnd && !IsAny(["SET", "WHERE"]);)
+        for (bool expectsTable = true; !_words.IsAtEnd && !_words.IsAny("SET", "WHERE");)
         {
-            if (expectsTable && Is("(") && !Is("SELECT", 1) && !Is("WITH", 1))
+            if (expectsTable && _words.Is("(") && !_words.Next.IsAny("SELECT", "WITH"))
             {
-                _at++; // a nested join
+                _words.Advance(); // a nested join
             }
-            else if (expectsTable && IsAtName)
+            else if (expectsTable && _words.IsName)
             {
                 string[] name = TakeName();
-                if (Take("PARTITION"))
+                if (_words.Take("PARTITION"))
                 {
-                    Skip();
+                    _words.Skip();
                 }
 
                 // A keyword that is taken for an alias does no harm, because no column is qualified with it.
-                Take("AS");
-                references.Add(new(name, IsAtName ? Unquoted(TextAt(0)) : ""));
+                _words.Take("AS");
+                references.Add(new(name, _words.IsName ? _words.Value! : ""));
                 expectsTable = false;
             }
             else
             {
-                expectsTable = IsAny([",", "JOIN", "STRAIGHT_JOIN"]) && !Is("FOR", -1);
-                Skip();
+                expectsTable = _words.IsAny(",", "JOIN", "STRAIGHT_JOIN") && !_words.Follows("FOR");
+                _words.Skip();
             }
         }
 
@@ -172,7 +157,7 @@ internal sealed partial class WrittenTables
             return;
         }
 
-        while (Take("SET") || Take(","))
+        while (_words.Take("SET", ","))
         {
             string[] column = TakeName();
             if (column is [string unqualified])
@@ -184,10 +169,7 @@ internal sealed partial class WrittenTables
                 Add(Resolve(column[..^1], references));
             }
 
-            while (!IsAtEnd && !IsAny([",", "WHERE", "ORDER"]))
-            {
-                Skip();
-            }
+            _words.SkipTo(",", "WHERE", "ORDER");
         }
     }
 
@@ -199,8 +181,7 @@ internal sealed partial class WrittenTables
     private void Add(string[] name, string? column = null)
     {
         string[] whole = name is [_] && _database is not null ? [_database, .. name] : name;
-        WrittenTable table = new(
-            string.Join('.', whole.Select(part => $"`{part.Replace("`", "``", StringComparison.Ordinal)}`")), column);
+        WrittenTable table = new(string.Join('.', whole.Select(MySqlAssignment.Quoted)), column);
         if (name.Length > 0 && !_found.Contains(table))
         {
             _found.Add(table);
@@ -211,11 +192,11 @@ internal sealed partial class WrittenTables
     private string[] TakeName()
     {
         List<string> parts = [];
-        while (IsAtName)
+        while (_words.IsName)
         {
-            parts.Add(Unquoted(TextAt(0)));
-            _at++;
-            if (!Take(".") || Take("*"))
+            parts.Add(_words.Value!);
+            _words.Advance();
+            if (!_words.Take(".") || _words.Take("*"))
             {
                 break;
             }
@@ -224,70 +205,15 @@ internal sealed partial class WrittenTables
         return [.. parts];
     }
 
-    private static string Unquoted(ReadOnlySpan<char> name) => name is [('`' or '"') and var quote, _, ..]
-        ? name[1..^1].ToString().Replace($"{quote}{quote}", $"{quote}", StringComparison.Ordinal)
-        : name.ToString();
-
-    /// <summary>Skips one token, or a pair of parentheses with its contents.</summary>
-    private void Skip()
+    private void SkipAny(params ReadOnlySpan<string> words)
     {
-        for (int depth = 0; !IsAtEnd;)
+        while (_words.IsAny(words))
         {
-            depth += Is("(") ? 1 : Is(")") ? -1 : 0;
-            _at++;
-            if (depth <= 0)
-            {
-                break;
-            }
+            _words.Advance();
         }
     }
-
-    private void SkipAny(ReadOnlySpan<string> words)
-    {
-        while (IsAny(words))
-        {
-            _at++;
-        }
-    }
-
-    private bool Take(string word)
-    {
-        bool isThere = Is(word);
-        _at += isThere ? 1 : 0;
-        return isThere;
-    }
-
-    private bool IsAny(ReadOnlySpan<string> words)
-    {
-        foreach (string word in words)
-        {
-            if (Is(word))
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
-
-    private bool Is(string word, int offset = 0) => TextAt(offset).Equals(word, StringComparison.OrdinalIgnoreCase);
-
-    private ReadOnlySpan<char> TextAt(int offset) =>
-        (uint)(_at + offset) < (uint)_tokens.Count ? _sql.AsSpan()[_tokens[_at + offset]] : [];
-
-    [GeneratedRegex(@"INSERT|REPLACE|UPDATE|DELETE|LOAD", Options)]
-    private static partial Regex MayWrite();
-
-    /// <summary>The start and the end of a versioned comment are tokens, because the server executes it.</summary>
-    [GeneratedRegex(
-        """
-        [@?]*[\w$\u0080-\uffff]+ | '(?>[^'\\]+|\\[\s\S])*' | "(?>[^"\\]+|\\[\s\S]|"")*" | `(?>[^`]+|``)*`
-        | /\*M?!\d* | /\*[\s\S]*?\*/ | \*/(?!\*) | --(?=\s|$).* | \#.* | \S
-        """,
-        Options)]
-    private static partial Regex Token();
 
     private sealed record Reference(string[] Name, string Alias);
 
-    private sealed record Parsed(string Sql, WrittenTable[] Tables);
+    private sealed record Parsed(SqlScript Sql, WrittenTable[] Tables);
 }

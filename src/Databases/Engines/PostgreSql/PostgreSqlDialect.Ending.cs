@@ -1,4 +1,6 @@
 using System.Data.Common;
+using Ccr.Databases.Contracts.Scanning;
+using Ccr.Databases.Engines.PostgreSql;
 
 namespace Ccr.Resources.Xa;
 
@@ -16,9 +18,19 @@ public sealed partial class PostgreSqlDialect
     private const string TransactionMark =
         "SELECT pg_catalog.encode(pg_catalog.timestamptz_send(pg_catalog.transaction_timestamp()), 'hex')";
 
-    bool ISessionDialect.EndsTransaction(DbConnection session, string sql) => PostgreSqlScanner.EndsTransaction(
-        sql, hasStandardStrings: !sql.Contains('\\', StringComparison.Ordinal)
-            || DriverTraits.ParameterOf(session, "standard_conforming_strings") != "off");
+    SqlScanner[] ISessionDialect.ScannersFor(string sql, DbConnection? session)
+    {
+        if (!sql.Contains('\\', StringComparison.Ordinal))
+        {
+            return PostgreSqlScanner.Of(hasStandardStrings: true).Alone;
+        }
+
+        return session is not null && DriverTraits.ParameterOf(session, "standard_conforming_strings") is { } setting
+            ? PostgreSqlScanner.Of(setting != "off").Alone
+            : SqlScript.ScannersThatCanRun(sql, [PostgreSqlScanner.Of(true), PostgreSqlScanner.Of(false)]);
+    }
+
+    bool ISessionDialect.EndsTransaction(SqlScript sql) => sql.Any(PostgreSqlSyntax.EndsTransaction);
 
     internal override ValueTask<string?> AddGuardAsync(DbConnection connection, int number) =>
         MarkAfterAsync(connection, $"DECLARE ccr_guard_{number} {Guard}", blocks: true, CancellationToken.None);

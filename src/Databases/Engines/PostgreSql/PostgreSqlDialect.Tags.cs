@@ -1,6 +1,6 @@
 using System.Data;
 using System.Data.Common;
-using System.Text.RegularExpressions;
+using Ccr.Databases.Contracts.Scanning;
 
 namespace Ccr.Resources.Xa;
 
@@ -40,18 +40,14 @@ public sealed partial class PostgreSqlDialect
     /// <summary>
     /// Sends the lock only with a statement that fixes the snapshot anyway. SET and LOCK do not fix it.
     /// </summary>
-    bool ISessionDialect.TagTransaction(DbConnection connection, string tag, string statement) =>
+    bool ISessionDialect.TagTransaction(DbConnection connection, string tag, SqlScript next) =>
         !NeedsLock(connection, tag)
-        || (Query().IsMatch(statement) && DriverTraits.TrySendWithNext(connection, Locking("xact_lock", tag)));
+        || (SqlVerbs.VerbOf(next.First).IsAny("SELECT", "INSERT", "UPDATE", "DELETE", "MERGE", "WITH", "CALL", "DO")
+            && DriverTraits.TrySendWithNext(connection, Locking("xact_lock", tag)));
 
     private static bool NeedsLock(DbConnection connection, string? tag) =>
         tag is not null && !connection.ConnectionString.Contains(tag, StringComparison.Ordinal);
 
     private static string Locking(string kind, string tag) =>
         $"SELECT WHERE NOT pg_catalog.pg_try_advisory_{kind}_shared(x'{tag}'::bigint)";
-
-    [GeneratedRegex(
-        @"^(?>\s+|--[^\n]*|\()*(SELECT|INSERT|UPDATE|DELETE|MERGE|WITH|CALL|DO)\b",
-        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
-    private static partial Regex Query();
 }

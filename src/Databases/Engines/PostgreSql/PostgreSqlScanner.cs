@@ -1,165 +1,85 @@
 using System.Text;
+using Ccr.Databases.Contracts.Scanning;
 
 namespace Ccr.Resources.Xa;
 
-/// <summary>
-/// Finds the statements that end a transaction block. It reads comments, literals and names by the rules of
-/// PostgreSQL's lexer (scan.l), in linear time. It does not check the syntax.
-/// </summary>
-internal ref struct PostgreSqlScanner
+/// <summary>Reads comments, literals and names by the rules of PostgreSQL's lexer (scan.l).</summary>
+internal sealed class PostgreSqlScanner : SqlScanner
 {
+    private const string LineBreaks = "\n\r";
+
+    private static readonly PostgreSqlScanner Standard = new(true), Escaping = new(false);
+
     private readonly bool _hasStandardStrings;
-    private ReadOnlySpan<char> _rest;
 
-    /// <summary>The current token. It is empty at the end of the text. Of a literal it is only a quote.</summary>
-    private ReadOnlySpan<char> _token;
+    private PostgreSqlScanner(bool hasStandardStrings) => _hasStandardStrings = hasStandardStrings;
 
-    private PostgreSqlScanner(ReadOnlySpan<char> sql, bool hasStandardStrings)
+    /// <param name="hasStandardStrings">The session's standard_conforming_strings.</param>
+    public static PostgreSqlScanner Of(bool hasStandardStrings) => hasStandardStrings ? Standard : Escaping;
+
+    public override SqlToken Scan(string sql, SqlToken previous)
     {
-        _rest = sql;
-        _hasStandardStrings = hasStandardStrings;
-        Advance();
+        int start = EndOfSpace(sql, previous.End, LineBreaks, depthMax: int.MaxValue);
+        bool isPrefix = At(sql, start + 1) == '\'';
+        return At(sql, start) switch
+        {
+            '\'' => StringAt(sql, start, start, !_hasStandardStrings),
+            'E' or 'e' when isPrefix => StringAt(sql, start, start + 1, hasEscapes: true),
+            'B' or 'b' or 'X' or 'x' when isPrefix => StringAt(sql, start, start + 1, hasEscapes: false),
+            '"' => Quoted(sql, start, TokenKind.QuotedName),
+            '$' => DollarQuoted(sql, start),
+            >= '0' and <= '9' => NumberAt(sql, start),
+            _ => WordOrSymbol(sql, start),
+        };
     }
 
-    public readonly ReadOnlySpan<char> Token => _token;
-
-    /// <summary>The text from the current token on.</summary>
-    public ReadOnlySpan<char> Rest { get; private set; }
-
-    /// <summary>True after the last token of a statement.</summary>
-    public readonly bool IsAtEnd => _token is "" or ";";
-
-    /// <summary>True if the text has a statement that commits, rolls back or prepares the transaction.</summary>
-    /// <param name="sql">Any number of statements.</param>
-    /// <param name="hasStandardStrings">The session's standard_conforming_strings.</param>
-    public static bool EndsTransaction(ReadOnlySpan<char> sql, bool hasStandardStrings) =>
-        Any(sql, hasStandardStrings, static statement => statement.TakeEnding());
-
-    /// <summary>True if a statement passes the test, which gets a scanner at the statement's first token.</summary>
-    public static bool Any(ReadOnlySpan<char> sql, bool hasStandardStrings, Func<PostgreSqlScanner, bool> test)
+    public override string? Unquote(ReadOnlySpan<char> token) => token[0] switch
     {
-        PostgreSqlScanner scanner = new(sql, hasStandardStrings);
+        '"' => base.Unquote(token),
+        '$' => DollarBody(token),
+        '\'' => Decode(token.ToString(), 0, !_hasStandardStrings),
+        'E' or 'e' => Decode(token.ToString(), 1, hasEscapes: true),
+        _ => null,
+    };
 
-        // Each round begins at a statement. In the body of a routine, END closes the body, and nothing is executed.
-        for (int bodies = 0; !scanner._token.IsEmpty;)
+    public override bool ExecutesLiterals(SqlCursor statement) => statement.Is("DO");
+
+    /// <summary>The statements in a routine's BEGIN ATOMIC ... END are part of its definition.</summary>
+    public override SqlCursor SkipStatement(SqlCursor statement)
+    {
+        int bodies = 0;
+        while (true)
         {
-            if (bodies > 0 && scanner.Take("END"))
+            if (bodies > 0 && statement.Take("END"))
             {
                 bodies--;
             }
-            else if (bodies == 0 && !scanner.IsAtEnd && test(scanner))
+
+            if (TakeStartOfBody(ref statement))
             {
-                return true;
+                bodies++;
+            }
+            else
+            {
+                statement = statement.End;
+                if (bodies == 0 || statement.IsAtEndOfText)
+                {
+                    return statement;
+                }
             }
 
-            bodies += scanner.SkipToNextStatement() ? 1 : 0;
+            statement.SkipSemicolons();
         }
-
-        return false;
     }
 
-    private static bool IsLetter(char one) => char.IsAsciiLetter(one) || one == '_' || !char.IsAscii(one);
-
-    private static bool IsSpace(char one) => one is ' ' or (>= '\t' and <= '\r');
-
-    /// <summary>Returns the length of the name at the start of the text, or 0.</summary>
-    private static int NameLength(ReadOnlySpan<char> text, bool allowsDollar)
+    private static bool TakeStartOfBody(ref SqlCursor statement)
     {
-        int length = 0;
-        while (length < text.Length && (IsLetter(text[length])
-            || (length > 0 && (char.IsAsciiDigit(text[length]) || (allowsDollar && text[length] == '$')))))
+        bool isRoutine = statement.Take("CREATE") && (!statement.Take("OR") || statement.Take("REPLACE"))
+            && statement.Take("FUNCTION", "PROCEDURE");
+        while (isRoutine && statement.SkipTo("BEGIN"))
         {
-            length++;
-        }
-
-        return length;
-    }
-
-    /// <summary>Returns the text after the first <paramref name="end"/>. It is empty if there is none.</summary>
-    private static ReadOnlySpan<char> After(ReadOnlySpan<char> text, ReadOnlySpan<char> end) =>
-        text.IndexOf(end) is >= 0 and int at ? text[(at + end.Length)..] : default;
-
-    /// <summary>Skips white space and line comments. A carriage return ends a line too.</summary>
-    private static ReadOnlySpan<char> AfterSpace(ReadOnlySpan<char> text)
-    {
-        while (text is ['-', '-', ..] || (!text.IsEmpty && IsSpace(text[0])))
-        {
-            text = text[0] != '-' ? text[1..] : text.IndexOfAny('\n', '\r') is >= 0 and int end ? text[end..] : default;
-        }
-
-        return text;
-    }
-
-    /// <summary>Skips the block comment at the start of the text. Block comments nest.</summary>
-    private static ReadOnlySpan<char> AfterComment(ReadOnlySpan<char> text)
-    {
-        int depth = 0;
-        do
-        {
-            int change = text is ['/', '*', ..] ? 1 : text is ['*', '/', ..] ? -1 : 0;
-            depth += change;
-            text = text[(change == 0 ? 1 : 2)..];
-        }
-        while (depth > 0 && !text.IsEmpty);
-        return text;
-    }
-
-    /// <summary>
-    /// Skips a string whose opening quote was read. A quote on a later line continues the string, with its escapes.
-    /// </summary>
-    private static ReadOnlySpan<char> AfterString(ReadOnlySpan<char> text, bool hasEscapes)
-    {
-        while (text.IndexOfAny('\'', hasEscapes ? '\\' : '\'') is >= 0 and int at)
-        {
-            ReadOnlySpan<char> after = text[(at + 1)..];
-            if (text[at] == '\\' || after is ['\'', ..])
-            {
-                text = after.IsEmpty ? after : after[1..];
-                continue;
-            }
-
-            text = AfterSpace(after);
-            if (text is not ['\'', ..] || !after[..^text.Length].ContainsAny('\n', '\r'))
-            {
-                return text;
-            }
-
-            text = text[1..];
-        }
-
-        return default;
-    }
-
-    /// <summary>COMMIT PREPARED and ROLLBACK PREPARED are about another transaction.</summary>
-    public bool TakeEnding()
-    {
-        if (Take("PREPARE"))
-        {
-            // Without a literal, this prepares a statement with the name "transaction".
-            return Take("TRANSACTION") && !Take("AS") && !Take("(");
-        }
-
-        if (Take("ROLLBACK"))
-        {
-            _ = Take("WORK") || Take("TRANSACTION");
-            return !Take("TO") && !Take("PREPARED");
-        }
-
-        return Take("COMMIT") ? !Take("PREPARED") : Take("END") || Take("ABORT");
-    }
-
-    /// <summary>Returns true if the next statement is the first in the BEGIN ATOMIC body of a routine.</summary>
-    private bool SkipToNextStatement()
-    {
-        bool isRoutine = Take("CREATE") && (!Take("OR") || Take("REPLACE")) && (Take("FUNCTION") || Take("PROCEDURE"));
-        for (int depth = 0; !_token.IsEmpty && !Take(";");)
-        {
-            depth += _token is "(" ? 1 : _token is ")" ? -1 : 0;
-            if (!(isRoutine && depth == 0 && Take("BEGIN")))
-            {
-                Advance();
-            }
-            else if (Take("ATOMIC"))
+            statement.Advance();
+            if (statement.Take("ATOMIC"))
             {
                 return true;
             }
@@ -168,44 +88,64 @@ internal ref struct PostgreSqlScanner
         return false;
     }
 
-    /// <summary>Skips the current token if it is this one, in any case.</summary>
-    public bool Take(string token)
+    /// <summary>Unlike a name, a number ends before a dollar quote.</summary>
+    private static SqlToken NumberAt(string sql, int start)
     {
-        bool isThere = Ascii.EqualsIgnoreCase(_token, token);
-        if (isThere)
+        int end = start;
+        while (char.IsAsciiDigit(At(sql, end)))
         {
-            Advance();
+            end++;
         }
 
-        return isThere;
+        return new(TokenKind.Word, start, end);
     }
 
-    /// <summary>Skips the current token.</summary>
-    public void Advance()
+    private static SqlToken StringAt(string sql, int start, int quote, bool hasEscapes)
     {
-        ReadOnlySpan<char> text = AfterSpace(_rest);
-        while (text is ['/', '*', ..])
+        SqlToken part = Quoted(sql, quote, TokenKind.Literal, hasEscapes);
+        while (ContinuationAfter(sql, part.End) is { } next)
         {
-            text = AfterSpace(AfterComment(text));
+            part = Quoted(sql, next, TokenKind.Literal, hasEscapes);
         }
 
-        bool isEscapeString = text is ['E' or 'e', '\'', ..];
-        text = isEscapeString ? text[1..] : text;
-        Rest = text;
-        _token = text.IsEmpty ? text : text[..Math.Max(1, NameLength(text, allowsDollar: true))];
-        _rest = text[_token.Length..];
-        if (_token is "'")
+        return part with { Start = start };
+    }
+
+    /// <summary>A quote on a later line continues a string, with its escapes. Returns that quote's index.</summary>
+    private static int? ContinuationAfter(string sql, int end)
+    {
+        int next = EndOfSpace(sql, end, LineBreaks, depthMax: 0);
+        return At(sql, next) == '\'' && sql.AsSpan(end..next).ContainsAny(LineBreaks) ? next : null;
+    }
+
+    private static string? Decode(string token, int quote, bool hasEscapes)
+    {
+        StringBuilder text = new();
+        for (int at = quote + 1; at < token.Length - 1; at++)
         {
-            _rest = AfterString(_rest, isEscapeString || !_hasStandardStrings);
+            if (token[at] == '\'' && token[at + 1] != '\'')
+            {
+                at = ContinuationAfter(token, at + 1)!.Value;
+            }
+            else if (token[at] == '\'')
+            {
+                text.Append(token[++at]);
+            }
+            else if (token[at] != '\\' || !hasEscapes)
+            {
+                text.Append(token[at]);
+            }
+            else if (token[++at] is (>= '0' and <= '7') or 'x' or 'u' or 'U' or 'v')
+            {
+                return null; // a number in the server's encoding; \v depends on the server's version
+            }
+            else
+            {
+                int control = "bfnrt".IndexOf(token[at], StringComparison.Ordinal);
+                text.Append(control < 0 ? token[at] : "\b\f\n\r\t"[control]);
+            }
         }
-        else if (_token is "\"")
-        {
-            _rest = After(_rest, _token); // a doubled quote reads as two names, which hide the same text
-        }
-        else if (_token is "$" && NameLength(_rest, allowsDollar: false) is int tag && _rest[tag..] is ['$', ..])
-        {
-            // A tag has no dollar sign, so partial matches cannot overlap, and the search is linear.
-            _rest = After(_rest[(tag + 1)..], text[..(tag + 2)]);
-        }
+
+        return text.ToString();
     }
 }

@@ -1,6 +1,7 @@
 using System.Data.Common;
 using System.Globalization;
-using System.Text.RegularExpressions;
+using Ccr.Databases.Contracts.Scanning;
+using Ccr.Databases.Engines.PostgreSql;
 
 namespace Ccr.Resources.Xa;
 
@@ -8,157 +9,164 @@ namespace Ccr.Resources.Xa;
 internal sealed partial class PostgreSqlSettings
 {
     private const string Repeat = "SELECT pg_catalog.set_config(@ccr_0, @ccr_1, false)";
+    private const int SettingNameMax = 128;
 
     /// <inheritdoc/>
-    protected override void FindChanges(string sql, DbParameterCollection? parameters, ref SettingEffects? effects)
+    protected override void FindChanges(SqlScript sql, DbParameterCollection? parameters, ref SettingEffects? effects)
     {
-        if (!sql.Contains("SET", StringComparison.OrdinalIgnoreCase))
+        if (!sql.MayHave("SET"))
         {
             return;
         }
 
-        for (Match read = Read().Match(sql); read.Success; read = read.NextMatch())
+        if (parameters is null)
         {
-            if (ValueOf(read.Groups["argument"].Value, parameters) is { } name && IsCustom(name))
-            {
-                (effects ??= new()).Reads.Add(Canonical(name));
-            }
-        }
-
-        Match match = Change().Match(sql);
-        string code = match.Success && parameters is not null ? TextOrComment().Replace(sql, Blank) : "";
-        if (!match.Success || Definition().IsMatch(code))
-        {
+            FindInBody([.. sql.TokensOfBody()], parameters, ref effects);
             return;
         }
 
-        for (bool isBody = parameters is null || Block().IsMatch(code); match.Success; match = match.NextMatch())
+        for (SqlCursor statement = sql.First; !statement.IsAtEndOfText; statement.NextStatement())
         {
-            if (isBody)
+            if (statement.Is("DO"))
             {
-                Add(match, sql, null, parameters, effects ??= new());
+                FindInBody([.. SqlScript.CodeOf(statement)], parameters, ref effects);
             }
-            else if (code[match.Index] != ' ') // not in a literal or a comment
+            else if (statement.IsAny("SET", "RESET"))
             {
-                int start = code.LastIndexOf(';', match.Index) + 1;
-                int end = code.IndexOf(';', match.Index) is >= 0 and int next ? next : sql.Length;
-                Add(match, sql[start..end], code[start..end], parameters, effects ??= new());
+                SqlCursor value = statement;
+                SettingChange change = PostgreSqlSyntax.TakeSet(ref value);
+                Add(change, new([], statement.Rest), words: [], ref effects);
+            }
+            else if (!PostgreSqlSyntax.IsDefinition(statement))
+            {
+                FindInQuery(statement, parameters, ref effects);
             }
         }
     }
 
-    /// <param name="match">A match of <see cref="Change"/>.</param>
-    /// <param name="sql">The statement that contains the match.</param>
-    /// <param name="code">That statement without literals and comments. Null for the body of a routine.</param>
-    /// <param name="parameters">The command's parameters.</param>
-    /// <param name="effects">Receives the change.</param>
-    private static void Add(
-        Match match, string sql, string? code, DbParameterCollection? parameters, SettingEffects effects)
+    private static void FindInQuery(SqlCursor statement, DbParameterCollection parameters, ref SettingEffects? effects)
     {
-        string?[] arguments = [.. match.Groups["argument"].Captures.Select(one => ValueOf(one.Value, parameters))];
-        bool isCall = arguments.Length > 0;
-        string? name = (isCall ? arguments[0] : match.Groups["name"].Value) is { } text && Name().IsMatch(text)
-            ? Canonical(text)
-            : null;
-        if (name?.StartsWith("transaction_", StringComparison.Ordinal) == true
-            || (!isCall && (code is null ? name is null && !match.Groups["dynamic"].Success : !Set().IsMatch(code))))
+        bool? isUnconditional = null;
+        for (SqlCursor token = statement; !token.IsAtEnd; token.Advance())
         {
-            return; // a mode of the whole transaction, or the SET of an UPDATE
+            if (ReadCall(token, parameters, ref effects) is not { } change)
+            {
+                continue;
+            }
+
+            isUnconditional ??= statement.Is("SELECT")
+                && !SqlScript.CodeOf(statement).Any(static one => one.IsAny("FROM", "WHERE", "CASE", "COALESCE"));
+            LastingChange lasting = isUnconditional.Value && change is { Value.Text: { } value, IsLocal: false }
+                ? new([], Repeat, change.Name, value)
+                : new([]);
+            Add(change, lasting, WordsOf(SqlScript.CodeOf(statement), parameters), ref effects);
+        }
+    }
+
+    /// <summary>A body may execute any of its statements and literals, so none of its changes is repeated.</summary>
+    private static void FindInBody(SqlCursor[] tokens, DbParameterCollection? parameters, ref SettingEffects? effects)
+    {
+        for (int index = 0; index < tokens.Length; index++)
+        {
+            SettingChange? change = ReadCall(tokens[index], parameters, ref effects) ?? ReadSetInBody(tokens, index);
+            if (change is not null)
+            {
+                Add(change, new([]), WordsOf(tokens, parameters), ref effects);
+            }
+        }
+    }
+
+    private static SettingChange? ReadSetInBody(SqlCursor[] tokens, int index)
+    {
+        SqlCursor words = tokens[index];
+        bool isFirst = words.Previous.Kind == TokenKind.None;
+        if (!words.IsAny("SET", "RESET") || !(isFirst || words.Follows(";", "BEGIN", "THEN", "ELSE", "LOOP")))
+        {
+            return null;
         }
 
-        if (name is null || match.Groups["placeholder"].Success)
+        // A literal precedes its own tokens. One that is not executed by itself may be the end of an UPDATE.
+        SettingChange change = PostgreSqlSyntax.TakeSet(ref words);
+        if (!isFirst || index == 0 || !IsExecuted(tokens, index - 1))
         {
-            name = null;
-            effects.AddCall(SettingEffects.Computed, WordsOf(sql, parameters));
+            return IsName(change.Name) ? change : null;
+        }
+
+        bool isCutShort = words.Token.Start == words.Previous.End && !words.Follows("=")
+            && (words.Is("%") || (words.IsAtEndOfText && tokens[index - 1].Next.Is("|")));
+        return isCutShort ? change with { Setting = default } : change;
+    }
+
+    /// <summary>True for the literal in EXECUTE '...' and in EXECUTE format('...').</summary>
+    private static bool IsExecuted(SqlCursor[] tokens, int literal) => tokens[literal].Follows("EXECUTE")
+        || (literal > 2 && tokens[literal - 2].IsCallOf("format") && tokens[literal - 2].Follows("EXECUTE"));
+
+    /// <summary>Notes a call of current_setting, or returns the change that a call of set_config makes.</summary>
+    private static SettingChange? ReadCall(
+        SqlCursor token, DbParameterCollection? parameters, ref SettingEffects? effects)
+    {
+        if (token.IsCallOf("current_setting")
+            && Bind(PostgreSqlSyntax.ReadArgument(token.Next.Next), parameters).Text is { } name && IsCustom(name))
+        {
+            (effects ??= new()).Reads.Add(PostgreSqlSyntax.Canonical(name));
+        }
+
+        return token.IsCallOf("set_config") ? Bind(PostgreSqlSyntax.ReadSetConfig(token), parameters) : null;
+    }
+
+    /// <param name="change">The change.</param>
+    /// <param name="lasting">How to repeat it if it outlasts the transaction. Its names are filled in here.</param>
+    /// <param name="words">The words from which the statement may compute the setting's name.</param>
+    /// <param name="effects">Receives the change.</param>
+    private static void Add(
+        SettingChange change, LastingChange lasting, IEnumerable<string> words, ref SettingEffects? effects)
+    {
+        string name = IsName(change.Name) ? change.Name! : SettingEffects.Computed;
+        if (name is "transaction" or "constraints" || name.StartsWith("transaction_", StringComparison.Ordinal))
+        {
+            return; // a mode of the whole transaction applies to all connections
+        }
+
+        effects ??= new();
+        if (name == SettingEffects.Computed)
+        {
+            effects.AddCall(SettingEffects.Computed, words);
+            lasting = lasting.Sql == Repeat ? new([]) : lasting;
         }
         else if (name != "characteristics")
         {
             effects.Names.Add(name);
         }
 
-        if (isCall ? arguments[^1]?.ToUpperInvariant() is "TRUE" or "T" or "ON" : match.Groups["local"].Success)
+        if (change.IsLocal == true)
         {
-            effects.Locals.Add(name ?? SettingEffects.Computed);
-            return;
+            effects.Locals.Add(name);
         }
-
-        string[] names = [name ?? SettingEffects.Computed];
-        effects.Lasting.Add(
-            code is null ? new(names)
-            : !isCall ? new(names, sql)
-            : name is not null && arguments is [_, { } value, not null] && Unconditional().IsMatch(code)
-                ? new(names, Repeat, name, value)
-            : new(names));
-    }
-
-    /// <summary>The text of a literal or a parameter. Null for any other expression.</summary>
-    private static string? ValueOf(string argument, DbParameterCollection? parameters)
-    {
-        GroupCollection parts = Operand().Match(argument).Groups;
-        object? value = parts["text"].Success ? parts["text"].Value.Replace("''", "'", StringComparison.Ordinal)
-            : parts["name"].Success ? ParameterOf(parameters, parts["name"].Value)?.Value
-            : int.TryParse(parts["number"].Value, out int number) && number > 0 && number <= parameters?.Count
-                ? parameters[number - 1].Value
-            : null;
-        return value is string or bool or int or long or Guid
-            ? Convert.ToString(value, CultureInfo.InvariantCulture)
-            : null;
-    }
-
-    private static bool IsCustom(string name) => name.Contains('.', StringComparison.Ordinal) && Name().IsMatch(name);
-
-    private static string Canonical(string name) =>
-        string.Concat(name.Where(c => c != '"').Select(char.ToLowerInvariant)) switch
+        else
         {
-            "schema" => Path,
-            "time" => "timezone",
-            "authorization" => User,
-            string other => other,
+            effects.Lasting.Add(lasting with { Names = [name] });
+        }
+    }
+
+    private static SettingChange Bind(SettingChange change, DbParameterCollection? parameters) =>
+        change.With(operand => Bind(operand, parameters));
+
+    private static SqlOperand Bind(SqlOperand operand, DbParameterCollection? parameters)
+    {
+        object? value = operand switch
+        {
+            { ParameterName: { } name } => ParameterOf(parameters, name)?.Value,
+            { Parameter: > 0 and int number } when number <= parameters?.Count => parameters[number - 1].Value,
+            _ => null,
         };
+        return value is string or bool or int or long or Guid
+            ? new(Convert.ToString(value, CultureInfo.InvariantCulture))
+            : operand;
+    }
 
-    /// <summary>
-    /// SET or RESET at the start of a statement, or set_config. Transaction modes are left out, because they apply to
-    /// all connections.
-    /// </summary>
-    [GeneratedRegex(
-        """
-        SET(?<=(^|(?<dynamic>EXECUTE\s+(FORMAT\s*\(\s*)?')|[;'$]|\*/|--.*\n|\b(BEGIN|THEN|ELSE|LOOP))\s*(RE)?SET)
-            (?>\s+((SESSION|(?<local>LOCAL))\s+)*)(?!TRANSACTION|CONSTRAINTS)
-            (?<name>[\w."]*)(?(dynamic)(?<placeholder>%|'\s*\|\|)?)
-        |SET_CONFIG\s*\(
-            ((?<argument>(?>'[^']*'|[^(),']+|(?<open>\()|(?<-open>\))|(?(open),|(?!)))+)[,)]){3}
-        """,
-        Options)]
-    private static partial Regex Change();
+    private static bool IsCustom(string name) => name.Contains('.', StringComparison.Ordinal) && IsName(name);
 
-    [GeneratedRegex(@"CURRENT_SETTING\s*\((?<argument>[^(),]+)", Options)]
-    private static partial Regex Read();
-
-    [GeneratedRegex(
-        @"^\s*('(?<text>([^']|'')*)'|(?<text>TRUE|FALSE)|[@:](?<name>\w+)|\$(?<number>\d+))(::(TEXT|BOOLEAN))?\s*\z",
-        Options)]
-    private static partial Regex Operand();
-
-    [GeneratedRegex(
-        """
-        \bE'(?>\\.|[^'\\]+|'')*'|'[^']*'|"[^"]*"|\$(?<tag>([A-Z_]\w*)?)\$[\s\S]*?\$\k<tag>\$|/\*[\s\S]*?\*/|--.*
-        """,
-        Options)]
-    private static partial Regex TextOrComment();
-
-    [GeneratedRegex(@"(^|;)\s*DO\b", Options)]
-    private static partial Regex Block();
-
-    /// <summary>The body of a new function is not executed now.</summary>
-    [GeneratedRegex(@"^\s*CREATE\b[\s\S]*\bATOMIC\b", Options)]
-    private static partial Regex Definition();
-
-    [GeneratedRegex(@"^\s*(RE)?SET\s", Options)]
-    private static partial Regex Set();
-
-    [GeneratedRegex(@"^\s*SELECT\b(?![\s\S]*\b(FROM|WHERE|CASE|COALESCE)\b)", Options)]
-    private static partial Regex Unconditional();
-
-    [GeneratedRegex("""^"?[A-Z_][\w."]{0,127}(?<!\.)\z""", Options)]
-    private static partial Regex Name();
+    private static bool IsName(string? name) =>
+        name is [not ('.' or (>= '0' and <= '9')), ..] and [.., not '.'] && name.Length <= SettingNameMax
+        && name.All(static one => char.IsLetterOrDigit(one) || one is '_' or '.' or '$');
 }

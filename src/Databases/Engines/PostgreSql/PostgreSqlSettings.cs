@@ -1,3 +1,5 @@
+using Ccr.Databases.Contracts.Scanning;
+
 namespace Ccr.Resources.Xa;
 
 /// <summary>PostgreSQL's run-time parameters, including the role and custom ones such as app.tenant.</summary>
@@ -61,6 +63,11 @@ internal sealed partial class PostgreSqlSettings : SettingsSql
 
     /// <inheritdoc/>
     public override IReadOnlyList<string> ReportedNames { get; } = [User, "TimeZone", "DateStyle", "IntervalStyle"];
+
+    /// <inheritdoc/>
+    public override async Task<SqlScanner?> AskScannerAsync(SettingsSession session, string sql) =>
+        PostgreSqlScanner.Of(await session.QueryAsync("SHOW standard_conforming_strings").ConfigureAwait(false)
+            is not ["off"]);
 
     /// <summary>A custom setting exists once it has been set, so the session confirms a guess.</summary>
     public override async Task<string[]?> FindComputedAsync(
@@ -131,6 +138,7 @@ internal sealed partial class PostgreSqlSettings : SettingsSql
         return new SettingsCatalog(
             [Path, Role, .. custom], [.. rows["setting"].Select(row => row.Name)],
             rows["routine"].ToLookup(
-                row => row.Name, row => EffectsOfRoutine(row.Code), StringComparer.OrdinalIgnoreCase));
+                row => row.Name, row => EffectsOfRoutine(new(row.Code, PostgreSqlScanner.Of(hasStandardStrings: true))),
+                StringComparer.OrdinalIgnoreCase));
     }
 }

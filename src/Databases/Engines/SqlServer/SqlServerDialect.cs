@@ -2,6 +2,8 @@ using System.Collections.Concurrent;
 using System.Data;
 using System.Data.Common;
 using Ccr.Client.Settings;
+using Ccr.Databases.Contracts.Scanning;
+using Ccr.Databases.Engines.SqlServer;
 
 namespace Ccr.Resources.Xa;
 
@@ -45,6 +47,8 @@ internal sealed class SqlServerDialect : DecisionDialect, ISessionDialect
 
     /// <inheritdoc/>
     public override string Product => "SQL Server";
+
+    SqlScanner[] ISessionDialect.ScannersFor(string sql, DbConnection? session) => SqlServerScanner.Instance.Alone;
 
     /// <inheritdoc/>
     public override string TransactionIdQuery => "SELECT CURRENT_TRANSACTION_ID()";

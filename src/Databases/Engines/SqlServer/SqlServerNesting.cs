@@ -1,4 +1,4 @@
-using System.Text.RegularExpressions;
+using Ccr.Databases.Contracts.Scanning;
 
 namespace Ccr.Resources.Xa;
 
@@ -7,45 +7,40 @@ namespace Ccr.Resources.Xa;
 /// or ROLLBACK after a condition passes, because error handlers that never run have them.
 /// </summary>
 /// <param name="depth">The nesting depth at the start.</param>
-internal sealed partial class SqlServerNesting(int depth)
+internal sealed class SqlServerNesting(int depth)
 {
-    private const RegexOptions Options = RegexOptions.IgnoreCase | RegexOptions.CultureInvariant
-        | RegexOptions.ExplicitCapture | RegexOptions.IgnorePatternWhitespace;
-
     /// <summary>Words that start a statement. T-SQL needs no semicolon, so any other word names a savepoint.</summary>
-    private const string Statements = "ALTER|BEGIN|COMMIT|CREATE|DECLARE|DELETE|DROP|END|EXEC|EXECUTE|IF|INSERT|MERGE"
-        + "|PRINT|RAISERROR|RETURN|ROLLBACK|SAVE|SELECT|SET|TRUNCATE|UPDATE|USE|WHILE";
+    private static readonly string[] Statements =
+    [
+        "ALTER", "BEGIN", "COMMIT", "CREATE", "DECLARE", "DELETE", "DROP", "END", "EXEC", "EXECUTE", "IF", "INSERT",
+        "MERGE", "PRINT", "RAISERROR", "RETURN", "ROLLBACK", "SAVE", "SELECT", "SET", "TRUNCATE", "UPDATE", "USE",
+        "WHILE",
+    ];
 
     private int _depth = depth;
 
     /// <summary>Call it once for each batch that is executed.</summary>
-    public bool EndsTransaction(string sql)
+    public bool EndsTransaction(SqlScript sql)
     {
-        if (!Keyword().IsMatch(sql))
-        {
-            return false;
-        }
-
-        string code = TextOrComment().Replace(sql, static text => text.ValueSpan[0] is '-' or '/' ? " " : " _ ");
-        if (Routine().IsMatch(code))
+        if (!(sql.MayHave("COMMIT") || sql.MayHave("ROLLBACK") || sql.MayHave("TRAN")) || DefinesRoutine(sql.First))
         {
             return false;
         }
 
         (int before, bool isConditional) = (_depth, false);
-        foreach (Match step in Step().Matches(code))
+        foreach (SqlCursor token in sql.Tokens())
         {
-            isConditional |= step.Groups["condition"].Success;
-            if (step.Groups["begin"].Success)
+            isConditional |= token.IsAny("IF", "WHILE", "CATCH", "GOTO");
+            if (BeginsTransaction(token))
             {
                 _depth++;
             }
-            else if (step.Groups["commit"].Success && (!isConditional || _depth > before))
+            else if (token.Is("COMMIT") && (!isConditional || _depth > before))
             {
                 _depth--;
             }
 
-            if (_depth == 0 || (step.Groups["rollback"].Success && !isConditional))
+            if (_depth == 0 || (!isConditional && RollsBackAll(token)))
             {
                 return true;
             }
@@ -54,30 +49,23 @@ internal sealed partial class SqlServerNesting(int depth)
         return false;
     }
 
-    [GeneratedRegex(@"\b(COMMIT|ROLLBACK|TRAN|TRANSACTION)\b", Options)]
-    private static partial Regex Keyword();
-
-    /// <summary>Block comments nest.</summary>
-    [GeneratedRegex(
-        """
-        '[^']*' | "[^"]*" | \[(?>[^\]]|\]\])*\] | --[^\r\n]*
-        | /\*(?> /\*(?<open>) | \*/(?<-open>) | (?!\*/)[\s\S] )*\*/
-        """,
-        Options)]
-    private static partial Regex TextOrComment();
-
     /// <summary>The body of a routine is the rest of its batch.</summary>
-    [GeneratedRegex(@"^[\s;]*(CREATE(\s+OR\s+ALTER)?|ALTER)\s+(PROC|PROCEDURE|FUNCTION|TRIGGER)\b", Options)]
-    private static partial Regex Routine();
+    private static bool DefinesRoutine(SqlCursor words) =>
+        words.Take("CREATE", "ALTER") && (!words.Take("OR") || words.Take("ALTER"))
+        && words.IsAny("PROC", "PROCEDURE", "FUNCTION", "TRIGGER");
 
-    [GeneratedRegex(
-        $"""
-        (?<![\w@\#$])
-        ( (?<condition>IF|WHILE|CATCH|GOTO)
-        | (?<begin>BEGIN\s+(DISTRIBUTED\s+)?TRAN(SACTION)?)
-        | (?<commit>COMMIT)
-        | (?<rollback>ROLLBACK)(?!\s+TRAN(SACTION)?\s+(?!({Statements})\b)[\w@]) )\b
-        """,
-        Options)]
-    private static partial Regex Step();
+    private static bool BeginsTransaction(SqlCursor words)
+    {
+        if (!words.Take("BEGIN"))
+        {
+            return false;
+        }
+
+        words.Take("DISTRIBUTED");
+        return words.IsAny("TRAN", "TRANSACTION");
+    }
+
+    private static bool RollsBackAll(SqlCursor words) => words.Take("ROLLBACK")
+        && !(words.Take("TRAN", "TRANSACTION") && (words.IsName || words.Kind == TokenKind.Variable)
+            && !words.IsAny(Statements));
 }

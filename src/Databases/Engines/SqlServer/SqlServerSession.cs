@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Data;
 using System.Data.Common;
 using Ccr.Client;
+using Ccr.Databases.Contracts.Scanning;
 using static System.FormattableString;
 
 namespace Ccr.Resources.Xa;
@@ -44,7 +45,7 @@ internal sealed class SqlServerSession(SqlServerDialect dialect, DbConnection co
 
     private SqlServerNesting Nesting => field ??= new(_depth);
 
-    public override bool EndsTransaction(string sql) => Nesting.EndsTransaction(sql);
+    public override bool EndsTransaction(SqlScript sql) => Nesting.EndsTransaction(sql);
 
     /// <summary>The second BEGIN makes one unmatched COMMIT of the application harmless.</summary>
     public override async ValueTask StartAsync(CancellationToken cancel) => Id = await ScalarAsync(

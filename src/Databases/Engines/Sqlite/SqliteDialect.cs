@@ -1,5 +1,7 @@
 using System.Data;
 using System.Data.Common;
+using Ccr.Databases.Contracts.Scanning;
+using Ccr.Databases.Engines.Sqlite;
 using Ccr.Os;
 
 namespace Ccr.Resources.Xa;
@@ -17,6 +19,8 @@ internal sealed class SqliteDialect : DecisionDialect, ISessionDialect
 
     string ISessionDialect.ApplicationTableQuery =>
         "SELECT 1 FROM sqlite_master WHERE type = 'table' AND name NOT IN ('ccr_deciders', 'ccr_outcomes')";
+
+    SqlScanner[] ISessionDialect.ScannersFor(string sql, DbConnection? session) => SqliteScanner.Instance.Alone;
 
     public override string CreateTable(string table, string columns) =>
         $"{base.CreateTable(table, columns)} WITHOUT ROWID";

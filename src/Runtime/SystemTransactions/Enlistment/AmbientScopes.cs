@@ -30,7 +30,7 @@ internal sealed class AmbientScopes : IScopeActions
                 IScopeActions scopes = TransactionContext.Scopes = new AmbientScopes();
                 TransactionContext.AddSource(() => Volatile.Read(ref s_live) is [_, ..]
                     && TransactionContext.Scope is { } scope ? scopes.Join(scope, database: null) : null);
-                EfCoreCommands.ReportTo(OnStockCommand, Warn);
+                EfCoreCommands.ReportTo(OnStockCommand, Warn, UsualDriver.EngineOf);
                 OutsideRequests.Watch();
                 DriverWrites.Watch();
                 SavedContexts.Watch();

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Ccr.Client;
+using Ccr.Databases.Contracts.Scanning;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
 
@@ -70,7 +71,10 @@ internal static class DriverWrites
 
         string settings = TextOf(span, "db.connection_string", "db.npgsql.data_source") ?? "";
         bool isEnlisting = sql.StartsWith("XA ", StringComparison.Ordinal); // MySqlConnector's own statements
-        bool? writes = isEnlisting || StockScopes.TurnsEnlistingOff(settings) ? false : OutsideStatements.Writes(sql);
+        UsualDriver driver = span.Source.Name == Npgsql ? UsualDriver.Npgsql : UsualDriver.MySqlConnector;
+        bool? writes = isEnlisting || StockScopes.TurnsEnlistingOff(settings)
+            ? false
+            : SqlVerbs.Writes(sql, driver.Engine.ScannersFor(sql, session: null));
         bool hasFailed = span.Status == ActivityStatusCode.Error || TextOf(span, "otel.status_code") == "ERROR";
         if (writes == false || IsOfBranch(span, backend, transaction) || (hasFailed && HasLostSession(transaction))
             || DatabaseOf(span, transaction) is not var (database, isSameHost))

@@ -2,6 +2,7 @@ using System.Data.Common;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Ccr.Client;
+using Ccr.Databases.Contracts.Scanning;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
 using Npgsql;
@@ -134,7 +135,7 @@ internal sealed class LentSession
         // A pooler's session may need a tag, which takes a query.
         XaDatabase database = connection.Branch.Where;
         bool needsTag = database is { Sessions.Pins: true, SessionTag: { } tag }
-            && !database.Engine.TagTransaction(connection.Inner, tag, statement: "");
+            && !database.Engine.TagTransaction(connection.Inner, tag, SqlScript.Empty);
         if (needsTag)
         {
             await using DbCommand command = connection.CreateCommand();

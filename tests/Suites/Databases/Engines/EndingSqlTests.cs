@@ -1,3 +1,6 @@
+using Ccr.Databases.Contracts.Scanning;
+using Ccr.Databases.Engines.SqlServer;
+
 namespace Ccr.Engines.Tests;
 
 /// <summary>The SQL that Ccr rejects in one-phase databases, because it would end the transaction.</summary>
@@ -16,7 +19,8 @@ public sealed class EndingSqlTests
     [InlineData(false, "CREATE OR REPLACE PROCEDURE p AS BEGIN NULL; COMMIT; END;")]
     [InlineData(false, "BEGIN NULL; END;")]
     [InlineData(false, "SELECT $a$; COMMIT; $a$")]
-    public void Standard_SQL(bool ends, string sql) => Assert.Equal(ends, StandardSql.EndsTransaction(sql));
+    public void Standard_SQL(bool ends, string sql) =>
+        Assert.Equal(ends, StandardSql.EndsTransaction(new(sql, StandardScanner.Instance)));
 
     /// <summary>The transaction is two levels deep. Only the last batch may end it.</summary>
     [Theory]
@@ -34,6 +38,8 @@ public sealed class EndingSqlTests
     {
         SqlServerNesting nesting = new(depth: 2);
 
-        Assert.Equal([.. batches.Skip(1).Select(_ => false), ends], batches.Select(nesting.EndsTransaction).ToArray());
+        Assert.Equal(
+            [.. batches.Skip(1).Select(_ => false), ends],
+            batches.Select(sql => nesting.EndsTransaction(new(sql, SqlServerScanner.Instance))).ToArray());
     }
 }

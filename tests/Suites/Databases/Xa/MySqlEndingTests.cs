@@ -43,6 +43,7 @@ public sealed class MySqlEndingTests(MariaDbFixture db)
     public async Task The_server_agrees()
     {
         await using MySqlConnection session = await db.OpenAsync();
+        ISessionDialect engine = MySqlDialect.Instance;
         string[] leftOut = db.Server.IsMySql ? OnlyInMariaDb : [];
         foreach (string sql in Endings.Concat(Others).Where(
             sql => !leftOut.Any(start => sql.StartsWith(start, StringComparison.Ordinal))))
@@ -54,7 +55,7 @@ public sealed class MySqlEndingTests(MariaDbFixture db)
 
             bool ends = Endings.Contains(sql);
             Assert.True(ends ? error is MySqlException { Number: WrongState } : error is null, $"{sql}: {error}");
-            Assert.True(ends == MySqlDialect.EndsTransaction(sql), sql);
+            Assert.True(ends == engine.EndsTransaction(new(sql, engine.ScannersFor(sql, session)[0])), sql);
         }
     }
 }

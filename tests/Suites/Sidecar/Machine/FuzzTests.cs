@@ -1,4 +1,6 @@
 using System.Text;
+using Ccr.Databases.Contracts.Scanning;
+using Ccr.Databases.Engines.PostgreSql;
 using Ccr.Resources.Xa;
 using static Ccr.Sidecar.Tests.Frontend;
 
@@ -52,7 +54,7 @@ public sealed class FuzzTests
 
             SqlStatement statement = SqlStatement.Of(sql, isStandard);
 
-            Assert.False(statement.IsForServer && PostgreSqlScanner.EndsTransaction(sql, isStandard), sql);
+            Assert.False(statement.IsForServer && EndsTransaction(sql, isStandard), sql);
         }
     }
 
@@ -83,7 +85,7 @@ public sealed class FuzzTests
 
             Assert.DoesNotContain(
                 Take([.. machine.ToServer.Take().Span]),
-                sent => sent.Type == 'Q' && PostgreSqlScanner.EndsTransaction(sent.Body.TrimEnd('\0'), true));
+                sent => sent.Type == 'Q' && EndsTransaction(sent.Body.TrimEnd('\0'), true));
         }
     }
 
@@ -110,4 +112,7 @@ public sealed class FuzzTests
 
         return [.. bytes];
     }
+
+    private static bool EndsTransaction(string sql, bool hasStandardStrings) =>
+        new SqlScript(sql, PostgreSqlScanner.Of(hasStandardStrings)).Any(PostgreSqlSyntax.EndsTransaction);
 }

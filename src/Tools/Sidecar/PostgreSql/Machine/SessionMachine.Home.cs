@@ -1,4 +1,5 @@
 using System.Text;
+using Ccr.Databases.Engines.PostgreSql;
 
 namespace Ccr.Sidecar;
 

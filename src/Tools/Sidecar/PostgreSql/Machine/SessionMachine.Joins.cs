@@ -1,4 +1,5 @@
 using System.Text;
+using Ccr.Databases.Engines.PostgreSql;
 
 namespace Ccr.Sidecar;
 
@@ -34,7 +35,8 @@ internal sealed partial class SessionMachine
     {
         (_start, _session, _home) = (start, start.Session, home);
         _parameters = new(_session.Parameters, StringComparer.OrdinalIgnoreCase);
-        foreach ((string name, string value) in start.Settings.Select(one => (SettingSql.Canonical(one.Key), one.Value))
+        foreach ((string name, string value) in start.Settings
+            .Select(one => (PostgreSqlSyntax.Canonical(one.Key), one.Value))
             .Concat(Reported.Where(_parameters.ContainsKey).Select(name => (name, _parameters[name]))))
         {
             _settings = _startup = SettingSql.Follows(name) ? _startup.With(name, value) : _startup;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using Ccr.Databases.Engines.PostgreSql;
 
 namespace Ccr.Sidecar;
 

@@ -1,3 +1,5 @@
+using Ccr.Databases.Engines.PostgreSql;
+
 namespace Ccr.Sidecar;
 
 /// <content>The start of a connection, and the parameters that the server reports to it.</content>
@@ -34,7 +36,7 @@ internal sealed partial class SessionMachine
     {
         foreach ((string given, string value) in _start.Settings)
         {
-            string name = SettingSql.Canonical(given);
+            string name = PostgreSqlSyntax.Canonical(given);
             name = name is "transaction_isolation" or "transaction_read_only" ? $"default_{name}" : name;
             if (SettingSql.Follows(name) && _parameters.GetValueOrDefault(name)
                 != (name == SettingSql.ClientEncoding ? EncodingOf(value) : value))
@@ -55,7 +57,7 @@ internal sealed partial class SessionMachine
     {
         string[] shown =
         [
-            .. _parameters.Keys.Where(name => _startup.Values.ContainsKey(SettingSql.Canonical(name))
+            .. _parameters.Keys.Where(name => _startup.Values.ContainsKey(PostgreSqlSyntax.Canonical(name))
                 || (_startup.HasRole && name == "is_superuser")),
         ];
         yield return Ask(Sender.Sidecar, [.. Adopt(), .. shown.Select(SettingSql.Show)]);
@@ -118,7 +120,7 @@ internal sealed partial class SessionMachine
         // A function may have changed it.
         if (IsHome)
         {
-            _home!.Changed.UnionWith(Reported.Intersect([SettingSql.Canonical(name)]));
+            _home!.Changed.UnionWith(Reported.Intersect([PostgreSqlSyntax.Canonical(name)]));
         }
         else if (name == "default_transaction_read_only" && SettingReader.IsOn(value))
         {

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
+using Ccr.Databases.Engines.PostgreSql;
 
 namespace Ccr.Sidecar;
 

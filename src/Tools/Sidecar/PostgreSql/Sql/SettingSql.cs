@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
+using Ccr.Databases.Engines.PostgreSql;
 
 namespace Ccr.Sidecar;
 
@@ -15,15 +16,6 @@ internal static partial class SettingSql
 
     /// <summary>The setting that joins a transaction. It has no dot, so that a real server rejects it.</summary>
     public const string Transaction = "ccr_transaction";
-
-    /// <summary>The server ignores the case of ASCII letters only.</summary>
-    public static string Canonical(string name) => string.Create(name.Length, name, static (lower, text) =>
-    {
-        for (int at = 0; at < text.Length; at++)
-        {
-            lower[at] = char.IsAsciiLetterUpper(text[at]) ? char.ToLowerInvariant(text[at]) : text[at];
-        }
-    });
 
     /// <summary>False for the session's name, which is Ccr's, and for what has no value to restore.</summary>
     public static bool Follows(string name) => name is not ("" or ApplicationName or "seed" or "transaction"
@@ -74,7 +66,7 @@ internal static partial class SettingSql
         name is "search_path" or "temp_tablespaces" && Names().Match(value) is { Success: true } list
             ? string.Join(", ", list.Groups["name"].Captures.Select(one => Literal(one.Value is ['"', .. var inner, '"']
                 ? inner.Replace("\"\"", "\"", StringComparison.Ordinal)
-                : Canonical(one.Value))))
+                : PostgreSqlSyntax.Canonical(one.Value))))
             : Literal(value);
 
     [GeneratedRegex("""^( *(?<name>"([^"]|"")*"|[^", ][^, ]*) *(,|\z))+\z""", RegexOptions.ExplicitCapture)]

@@ -1,15 +1,13 @@
 using System.Buffers;
-using System.Globalization;
-using System.Text.RegularExpressions;
+using Ccr.Databases.Contracts.Scanning;
+using Ccr.Databases.Engines.PostgreSql;
 
 namespace Ccr.Sidecar;
 
 /// <summary>Finds set_config, the functions of advisory locks, and EXECUTE within one statement.</summary>
-internal static partial class SqlCalls
+internal static class SqlCalls
 {
-    private const int ChangesMax = 100, OperandChars = 200;
-    private const RegexOptions Options =
-        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant | RegexOptions.ExplicitCapture;
+    private const int ChangesMax = 100;
 
     private static readonly SearchValues<string> Signs =
         SearchValues.Create(["set_config", "advisory_", "execute"], StringComparison.OrdinalIgnoreCase);
@@ -17,31 +15,25 @@ internal static partial class SqlCalls
     /// <summary>False if no statement of the text needs <see cref="Read"/>.</summary>
     public static bool MayBeIn(string sql) => sql.AsSpan().ContainsAny(Signs);
 
-    /// <summary>Adds the calls in the rest of a statement to its meaning.</summary>
-    public static SqlStatement Read(SqlWords words, SqlStatement statement)
+    /// <summary>Adds the calls in a statement to its meaning.</summary>
+    public static SqlStatement Read(SqlCursor words, SqlStatement statement)
     {
-        (SqlEffects effects, bool isBlock) = (SqlEffects.None, words.Take("DO"));
+        SqlEffects effects = SqlScript.CodeOf(words).Aggregate(SqlEffects.None, AddLock);
         while (!words.IsAtEnd && effects.Changes.Count <= ChangesMax)
         {
-            ReadOnlySpan<char> text = words.Rest;
             if (words.Take("EXECUTE"))
             {
                 statement = statement.Kind != SqlKind.Plain ? statement
-                    : new(SqlKind.Execute) { Name = words.TakeName() };
+                    : new(SqlKind.Execute) { Name = PostgreSqlSyntax.TakeName(ref words) };
                 continue;
             }
 
-            words.Advance();
-            text = text[..^words.Rest.Length];
-            if (isBlock || (words.Token is "(" && text is not ['\'' or '$', ..]))
+            if (words.IsCallOf("set_config"))
             {
-                effects = AddLocks(effects, text);
+                effects = effects with { Changes = [.. effects.Changes, PostgreSqlSyntax.ReadSetConfig(words)] };
             }
 
-            if (words.Token is "(" && SetConfig().IsMatch(text))
-            {
-                effects = effects with { Changes = [.. effects.Changes, ReadArguments(words)] };
-            }
+            words.Advance();
         }
 
         // Calls beyond the limit count as one whose arguments are computed.
@@ -51,59 +43,23 @@ internal static partial class SqlCalls
         };
     }
 
-    private static SqlEffects AddLocks(SqlEffects effects, ReadOnlySpan<char> text)
+    private static SqlEffects AddLock(SqlEffects effects, SqlCursor token)
     {
-        foreach (ValueMatch match in LockFunction().EnumerateMatches(text))
+        if (!token.IsName || !token.Text.Contains("advisory_", StringComparison.OrdinalIgnoreCase)
+            || !token.Next.Is("("))
         {
-            string name = text.Slice(match.Index, match.Length).ToString().ToUpperInvariant();
-            effects = name.Contains("XACT", StringComparison.Ordinal) ? effects with { LocksForTransaction = true }
-                : name.EndsWith("ALL", StringComparison.Ordinal) ? effects with { UnlocksAll = true }
-                : name.Contains("UNLOCK", StringComparison.Ordinal) ? effects with { Unlocks = effects.Unlocks + 1 }
-                : effects with { Locks = effects.Locks + 1 };
+            return effects;
         }
 
-        return effects;
-    }
-
-    /// <summary>The words begin at the opening parenthesis.</summary>
-    private static SettingChange ReadArguments(SqlWords words)
-    {
-        SqlOperand[] arguments = new SqlOperand[3];
-        for (int index = 0; index < arguments.Length && (words.Take("(") || words.Take(",")); index++)
+        return PostgreSqlSyntax.TakeName(ref token) switch
         {
-            ReadOnlySpan<char> text = words.Rest;
-            for (int depth = 0; !words.IsAtEnd && (depth > 0 || words.Token is not ("," or ")")); words.Advance())
-            {
-                depth += words.Token is "(" or "[" ? 1 : words.Token is ")" or "]" ? -1 : 0;
-            }
-
-            text = text[..^words.Rest.Length];
-            arguments[index] = text.Length <= OperandChars ? OperandOf(text.ToString()) : default;
-        }
-
-        return new(arguments[0], arguments[1], arguments[2]);
+            "pg_advisory_lock" or "pg_advisory_lock_shared" or "pg_try_advisory_lock"
+                or "pg_try_advisory_lock_shared" => effects with { Locks = effects.Locks + 1 },
+            "pg_advisory_xact_lock" or "pg_advisory_xact_lock_shared" or "pg_try_advisory_xact_lock"
+                or "pg_try_advisory_xact_lock_shared" => effects with { LocksForTransaction = true },
+            "pg_advisory_unlock" or "pg_advisory_unlock_shared" => effects with { Unlocks = effects.Unlocks + 1 },
+            "pg_advisory_unlock_all" => effects with { UnlocksAll = true },
+            _ => effects,
+        };
     }
-
-    private static SqlOperand OperandOf(string text)
-    {
-        GroupCollection parts = Operand().Match(text).Groups;
-        return new(
-            parts["text"].Success ? parts["text"].Value : null, parts["null"].Success,
-            parts["number"].Success ? int.Parse(parts["number"].ValueSpan, CultureInfo.InvariantCulture) : 0);
-    }
-
-    [GeneratedRegex(@"\bpg_(try_)?advisory_(xact_lock|lock|unlock)(_shared|_all)?\b", Options)]
-    private static partial Regex LockFunction();
-
-    [GeneratedRegex(@"^""?set_config\b", Options)]
-    private static partial Regex SetConfig();
-
-    /// <summary>A constant or a parameter, with the parentheses and the casts that drivers add.</summary>
-    [GeneratedRegex(
-        """
-        ^(CAST)?[(\s]*('(?<text>[^'\\]*)'|(?<text>TRUE|FALSE)|(?<null>NULL)|\$(?<number>[0-9]{1,5}))
-        [)\s]*((::|AS\s)\s*(pg_catalog\.)?(TEXT|VARCHAR|NAME|BOOL|BOOLEAN)[)\s]*)*\z
-        """,
-        Options | RegexOptions.IgnorePatternWhitespace)]
-    private static partial Regex Operand();
 }

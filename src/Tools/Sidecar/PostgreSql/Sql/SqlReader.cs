@@ -1,4 +1,6 @@
 using System.Text;
+using Ccr.Databases.Contracts.Scanning;
+using Ccr.Databases.Engines.PostgreSql;
 
 namespace Ccr.Sidecar;
 
@@ -9,17 +11,16 @@ internal static class SqlReader
 
     /// <param name="words">The statement from its first token.</param>
     /// <param name="mayHaveCalls">See <see cref="SqlCalls.MayBeIn"/>.</param>
-    public static SqlStatement Read(SqlWords words, bool mayHaveCalls)
+    public static SqlStatement Read(SqlCursor words, bool mayHaveCalls)
     {
-        SqlWords start = words;
-        if (words.TakeEnding())
+        if (PostgreSqlSyntax.EndsTransaction(words))
         {
-            return TransactionSql.ReadEnding(start);
+            return TransactionSql.ReadEnding(words);
         }
 
+        SqlCursor start = words;
         Span<char> first = stackalloc char[nameof(SqlKind.Deallocate).Length];
-        Ascii.ToUpper(start.Token.Length <= first.Length ? start.Token : "", first, out int length);
-        words = start;
+        Ascii.ToUpper(start.Text.Length <= first.Length ? start.Text : "", first, out int length);
         words.Advance();
         SqlStatement statement = first[..length] switch
         {
@@ -28,28 +29,30 @@ internal static class SqlReader
             "LOCK" => new(SqlKind.Lock),
             "BEGIN" => TransactionSql.ReadBegin(words, "BEGIN"),
             "START" when words.Take("TRANSACTION") => TransactionSql.ReadBegin(words, "START TRANSACTION"),
-            "SET" => SettingReader.ReadSet(words),
-            "RESET" => SettingReader.ReadReset(words),
+            "SET" or "RESET" => SettingReader.Read(start),
             "DISCARD" when words.Take("ALL") => new(SqlKind.DiscardAll, "DISCARD ALL"),
-            "SAVEPOINT" => new(SqlKind.Savepoint) { Name = words.TakeLastName() },
-            "RELEASE" => new(SqlKind.Release) { Name = words.TakeLastName() },
-            "ROLLBACK" when !words.Take("PREPARED") => new(SqlKind.RollbackTo) { Name = words.TakeLastName() },
-            "PREPARE" => new(SqlKind.Prepare, start.Text) { Name = words.TakeName() },
-            "DEALLOCATE" => new(SqlKind.Deallocate) { Name = words.TakeLastName() },
+            "SAVEPOINT" => new(SqlKind.Savepoint) { Name = LastNameOf(words) },
+            "RELEASE" => new(SqlKind.Release) { Name = LastNameOf(words) },
+            "ROLLBACK" when !words.Take("PREPARED") => new(SqlKind.RollbackTo) { Name = LastNameOf(words) },
+            "PREPARE" => new(SqlKind.Prepare, start.Script.Text[start.Token.Start..start.End.Token.Start])
+            {
+                Name = PostgreSqlSyntax.TakeName(ref words),
+            },
+            "DEALLOCATE" => new(SqlKind.Deallocate) { Name = LastNameOf(words) },
             "DECLARE" => ReadDeclare(words),
-            "FETCH" or "MOVE" => new(SqlKind.Fetch) { Name = words.TakeLastName() ?? "" },
-            "CLOSE" => new(SqlKind.CloseCursor) { Name = words.TakeLastName() },
+            "FETCH" or "MOVE" => new(SqlKind.Fetch) { Name = LastNameOf(words) ?? "" },
+            "CLOSE" => new(SqlKind.CloseCursor) { Name = LastNameOf(words) },
             _ => SqlStatement.Plain,
         };
         return mayHaveCalls && statement.Kind is SqlKind.Plain or SqlKind.Copy or SqlKind.Prepare
-            && !IsDefinition(start)
+            && !PostgreSqlSyntax.IsDefinition(start)
                 ? SqlCalls.Read(start, statement)
                 : statement;
     }
 
-    private static SqlStatement ReadDeclare(SqlWords words)
+    private static SqlStatement ReadDeclare(SqlCursor words)
     {
-        SqlStatement statement = new(SqlKind.Declare) { Name = words.TakeName() };
+        SqlStatement statement = new(SqlKind.Declare) { Name = PostgreSqlSyntax.TakeName(ref words) };
         for (; !words.IsAtEnd && !words.Take("FOR"); words.Advance())
         {
             if (words.Take("WITH"))
@@ -61,15 +64,15 @@ internal static class SqlReader
         return statement;
     }
 
-    /// <summary>Such a statement only names the functions in it.</summary>
-    private static bool IsDefinition(SqlWords words)
+    /// <summary>Reads the name with which the statement ends. Null for ALL.</summary>
+    private static string? LastNameOf(SqlCursor words)
     {
-        if (!words.Take("CREATE"))
+        string? name = "";
+        while (!words.IsAtEnd)
         {
-            return words.Take("ALTER") || words.Take("GRANT") || words.Take("REVOKE") || words.Take("COMMENT");
+            name = words.Take("ALL") ? null : PostgreSqlSyntax.TakeName(ref words);
         }
 
-        _ = words.Take("TEMP") || words.Take("TEMPORARY") || words.Take("UNLOGGED");
-        return !words.Take("TABLE");
+        return name;
     }
 }

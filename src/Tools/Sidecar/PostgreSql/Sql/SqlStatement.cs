@@ -1,4 +1,6 @@
 using System.Data;
+using Ccr.Databases.Contracts.Scanning;
+using Ccr.Resources.Xa;
 
 namespace Ccr.Sidecar;
 
@@ -95,7 +97,7 @@ internal sealed record SqlStatement(SqlKind Kind, string Text = "")
     {
         List<(int Start, SqlStatement Statement)> parts = [];
         (bool mayHaveCalls, int count) = (SqlCalls.MayBeIn(sql), 0);
-        SqlWords.ReadEach(sql, hasStandardStrings, words =>
+        foreach (SqlCursor words in new SqlScript(sql, PostgreSqlScanner.Of(hasStandardStrings)).Statements())
         {
             SqlStatement one = SqlReader.Read(words, mayHaveCalls);
             if (one.IsPlain && parts is [.., { Statement.IsPlain: true } last])
@@ -104,12 +106,16 @@ internal sealed record SqlStatement(SqlKind Kind, string Text = "")
             }
             else
             {
-                parts.Add((count == 0 ? 0 : sql.Length - words.Rest.Length, one));
+                parts.Add((count == 0 ? 0 : words.Token.Start, one));
             }
 
             count++;
-            return one.Kind == SqlKind.Rejected;
-        });
+            if (one.Kind == SqlKind.Rejected)
+            {
+                break;
+            }
+        }
+
         return parts switch
         {
             [] => Inert,
@@ -128,13 +134,13 @@ internal sealed record SqlStatement(SqlKind Kind, string Text = "")
     public static Queue<SqlStatement>? Each(string sql, bool hasStandardStrings)
     {
         (Queue<SqlStatement> all, bool mayHaveCalls, bool matters) = ([], SqlCalls.MayBeIn(sql), false);
-        SqlWords.ReadEach(sql, hasStandardStrings, words =>
+        foreach (SqlCursor words in new SqlScript(sql, PostgreSqlScanner.Of(hasStandardStrings)).Statements())
         {
             SqlStatement one = SqlReader.Read(words, mayHaveCalls);
             matters |= !one.IsPlain && one.Kind is not (>= SqlKind.Begin and <= SqlKind.Rollback);
             all.Enqueue(one);
-            return false;
-        });
+        }
+
         return matters ? all : null;
     }
 }

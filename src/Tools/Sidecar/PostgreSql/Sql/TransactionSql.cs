@@ -1,4 +1,5 @@
 using System.Data;
+using Ccr.Databases.Contracts.Scanning;
 
 namespace Ccr.Sidecar;
 
@@ -6,24 +7,24 @@ namespace Ccr.Sidecar;
 internal static class TransactionSql
 {
     /// <summary>The words begin after the statement's keywords.</summary>
-    public static SqlStatement ReadBegin(SqlWords words, string tag)
+    public static SqlStatement ReadBegin(SqlCursor words, string tag)
     {
-        _ = words.Take("WORK") || words.Take("TRANSACTION");
+        words.Take("WORK", "TRANSACTION");
         return ReadModes(words, new(SqlKind.Begin, tag));
     }
 
-    public static SqlStatement ReadEnding(SqlWords words)
+    public static SqlStatement ReadEnding(SqlCursor words)
     {
         SqlStatement end = words.Take("COMMIT") || words.Take("END") ? new(SqlKind.Commit, "COMMIT")
             : words.Take("ROLLBACK") || words.Take("ABORT") ? new(SqlKind.Rollback, "ROLLBACK")
             : SqlStatement.Ending;
-        _ = words.Take("WORK") || words.Take("TRANSACTION");
+        words.Take("WORK", "TRANSACTION");
         return (!words.Take("AND") || (words.Take("NO") && words.Take("CHAIN"))) && words.IsAtEnd
             ? end
             : SqlStatement.Ending;
     }
 
-    public static SqlStatement ReadModes(SqlWords words, SqlStatement statement)
+    public static SqlStatement ReadModes(SqlCursor words, SqlStatement statement)
     {
         while (!words.IsAtEnd)
         {
@@ -55,7 +56,7 @@ internal static class TransactionSql
         return statement;
     }
 
-    private static IsolationLevel? ReadLevel(ref SqlWords words) =>
+    private static IsolationLevel? ReadLevel(ref SqlCursor words) =>
         words.Take("SERIALIZABLE") ? IsolationLevel.Serializable
         : words.Take("REPEATABLE") ? (words.Take("READ") ? IsolationLevel.RepeatableRead : null)
         : words.Take("READ") && (words.Take("COMMITTED") || words.Take("UNCOMMITTED")) ? IsolationLevel.ReadCommitted
