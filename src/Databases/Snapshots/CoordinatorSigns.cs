@@ -34,9 +34,9 @@ internal sealed partial class CoordinatorSigns(SnapshotSetup setup)
     {
         _signs.Where(one => setup.Time.NowMs() > one.Value.UntilMs || one.Value.IsOver(logs)).ToList()
             .ForEach(one => _signs.Remove(one.Key));
-        if (logs.OldReplica(read, setup) is { } slot)
+        if (logs.UnlistedOwner(read, setup) is { } slot)
         {
-            return $"The replica {Printable.Of(slot.Node)} may be of release 0.3.0 or earlier.";
+            return $"The owner of the slot {Printable.Of(slot.Node)} has not listed its one-phase databases.";
         }
 
         List<Footprint> footprints =

@@ -44,9 +44,10 @@ internal sealed class FrozenLogs
         _all.Any(slot => slot.IsUsable && SlotNames.AreOfOneApplication(slot.Identity.Node, node));
 
     /// <summary>
-    /// Finds a replica of release 0.3.0 or earlier, whose slot does not list its one-phase databases.
+    /// Finds a slot whose owner has not listed its one-phase databases, where it could decide during a pause. Releases
+    /// up to 0.3.0 have stored such slots.
     /// </summary>
-    public SlotRow? OldReplica(PausedDatabase[] read, SnapshotSetup setup) => _inUse.FirstOrDefault(
+    public SlotRow? UnlistedOwner(PausedDatabase[] read, SnapshotSetup setup) => _inUse.FirstOrDefault(
         slot => slot.Status == SlotRow.Taken && slot.Owner != setup.Tag && (setup.IsOwn(slot) || UsesTwoOf(read, slot))
             && !_inUse.Any(same => same.Owner == slot.Owner && DirectDatabases.IsOfOwner(same)));
 

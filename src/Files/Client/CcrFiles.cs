@@ -158,13 +158,6 @@ public sealed class CcrFiles : IAsyncDisposable
     private async Task<FilesReply> AskAsync(
         AtomicAction action, string server, string path, FileOperation operation, CancellationToken cancellation)
     {
-        // A Server of 0.5.0 would find this out only at the last part.
-        if (FileLimits.BroughtBy(operation) is > FileLimits.FileOctetsMax and var octets)
-        {
-            ThrowIfUnfit(action, path);
-            throw FileCall.Failed(action, FileLimits.FileTooLong(path, octets));
-        }
-
         using FileCall call = await BeginAsync(action, server, path, cancellation).ConfigureAwait(false);
         return await call.AskAsync(operation).ConfigureAwait(false);
     }

@@ -78,8 +78,19 @@ internal sealed class FileCall(
             FilesRequest message = new(0, action.Id, incarnation, path, part) { Following = following };
             FilesMessage answer = await _request.WaitAsync(stop => SendAsync(message, stop), cancellation)
                 .ConfigureAwait(false);
-            reply = answer as FilesReply ?? throw Rejected(
-                await CauseOfAsync(((FilesRefused)answer).Refusal).ConfigureAwait(false), isCut: reply is not null);
+            if (answer is FilesRefused refused)
+            {
+                Refusal why = await CauseOfAsync(refused.Refusal).ConfigureAwait(false);
+                _isSettled = reply is null;
+                if (!_isSettled)
+                {
+                    _request.Unknown(why); // the earlier parts are written
+                }
+
+                throw Failed(action, why);
+            }
+
+            reply = (FilesReply)answer;
         }
 
         _isSettled = true;
@@ -112,19 +123,6 @@ internal sealed class FileCall(
         await Task.Delay(CauseTimeout, action.Client.Time, action.State.Undone).WaitAsync(cancellation)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return action.State.Outcome?.Refusal ?? why;
-    }
-
-    /// <summary>A Server of 0.5.0 checks its limits part by part, so it may reject any of them.</summary>
-    private CcrRefusedException Rejected(Refusal why, bool isCut)
-    {
-        _isSettled = !isCut;
-        if (isCut)
-        {
-            why = why with { Text = $"{why.Text} '{path}' is half written, so the transaction can only roll back." };
-            _request.Unknown(why);
-        }
-
-        return Failed(action, why);
     }
 
     private async Task<FilesMessage> SendAsync(FilesRequest message, CancellationToken stop)

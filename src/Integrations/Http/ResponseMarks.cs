@@ -52,7 +52,7 @@ internal static class ResponseMarks
     };
 
     /// <summary>
-    /// Classifies a response by its status, for a service of an earlier release. Such a service marks nothing, and
+    /// Classifies a response by its status, if it lacks the header and the service does not require that. A service
     /// rolls back at status 500 or above.
     /// </summary>
     public static ResponseKind KindOfUnmarked(int status) => status switch

@@ -192,7 +192,7 @@ internal sealed class BackupServer : IAsyncDisposable
     private GroupStatus WithPrimary(GroupStatus own) => _handler.Partner.AddTo(
         own with { Problems = [.. own.Problems.Except([NotChecked])] }, "the primary",
         _options.Folder.LastEnd is null
-            ? new(StatusProblem.Primary, "The primary is silent, runs no program, or is of an earlier release.")
+            ? new(StatusProblem.Primary, "The primary is silent, or runs no program.")
             : GroupStatus.NotRunning(_options.Folder));
 
     private async Task PrepareAsync(Task before, CheckpointServerOptions options)

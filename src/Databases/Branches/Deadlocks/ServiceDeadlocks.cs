@@ -9,7 +9,7 @@ namespace Ccr.Resources.Xa;
 /// </summary>
 internal sealed class ServiceDeadlocks
 {
-    /// <summary>How long a service waits for the root's response. A root of release 0.4.0 never responds.</summary>
+    /// <summary>How long a service waits for the root's response.</summary>
     private static readonly TimeSpan RootTimeout = TimeSpan.FromMilliseconds(200);
 
     private readonly Dictionary<OpenTransaction, TransactionPart> _parts = [];

@@ -17,7 +17,7 @@ public sealed partial class CcrService
         RefusalCode.NotPermitted,
         context.Proof is null
             ? $"A request of {context.Action} does not prove that it belongs to it: its caller has guessed the "
-                + "transaction ID, or needs an upgrade."
+                + "transaction ID."
             : $"The request claims to belong to {context.Action}, but its proof is wrong: the header "
                 + $"{RequestContext.Header} was changed or forged."));
 

@@ -36,12 +36,6 @@ internal sealed class BackupRun(StoreRequest request, BackupOptions options)
             new(request, store) { SkipsRemoved = true, Further = with, Releases = true };
         await databases.ConnectAsync(null, cancel);
         BackupMembers members = await BackupMembers.OfAsync(store, databases, without, cancel);
-        if (members.Current.FirstOrDefault(slot => OnePhaseNames.Of(slot) is null) is { } older)
-        {
-            Say($"{older.Node} is of an older release, and does not list SQLite or SQL Server databases. If it has "
-                + "one, stop it for the backup.");
-        }
-
         foreach (BackupMember member in options.HasRestorePoint ? members.Copied.DistinctBy(one => one.Server) : [])
         {
             await member.Database.AskAsync(connection => CheckServerAsync(member, connection, cancel), cancel);

@@ -167,7 +167,6 @@ internal static class ArtemisBackupCommand
                 : server.Loss;
             if (whyNot is null)
             {
-                // Scripts for release 0.2.0 recognize a failover by this line.
                 options.Terminal.Error.WriteLine(lost + (fence is null ? ": it goes on here." : ": fencing."));
                 if (fence is null || await ShellAsync(fence, cancellation) || server.HasWitness)
                 {

@@ -75,7 +75,7 @@ internal static class StatusCommand
             status.Peers.Select(p => new[]
             {
                 p.Identity.Node.Value, p.Identity.Epoch.ToString(CultureInfo.InvariantCulture), p.Address, p.State,
-                p.Version ?? (p.State.StartsWith("connected", StringComparison.Ordinal) ? "0.2.0 or older" : ""),
+                p.Version ?? "",
             }),
             "No peers.");
         databases.Remark(terminal);

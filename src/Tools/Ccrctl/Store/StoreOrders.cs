@@ -52,8 +52,8 @@ internal sealed class StoreOrders(ReadOnlyDatabase store, SlotRow slot)
 
             throw new CommandFailedException(
                 ExitCodes.Unreachable,
-                $"The replica of {slot.Node} has not responded. It may be down, or of a release before 0.3.0. It also "
-                + "looks for requests only while a transaction or a prepared branch waits.");
+                $"The replica of {slot.Node} has not responded. It may be down. It looks for requests only "
+                + "while a transaction or a prepared branch waits.");
         }
         catch (Exception e) when (isSent
             && e is OperationCanceledException or CommandFailedException { ExitCode: ExitCodes.Unreachable })

@@ -15,7 +15,7 @@ public sealed class CutCallTests
     private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(20);
 
     [Theory]
-    [InlineData(false)] // a Server of 0.5.0 checks its limits part by part
+    [InlineData(false)]
     [InlineData(true)]
     public async Task A_half_done_call_can_be_neither_committed_nor_read(bool cancels)
     {
