@@ -5,8 +5,8 @@ namespace Ccr.TestSupport;
 /// <summary>Programs of an earlier commit, built from the git history and kept in artifacts/releases.</summary>
 public static class ReleaseBuild
 {
-    /// <summary>The latest release, 0.6.0. A rolling upgrade starts from it.</summary>
-    public const string Last = "44657c39";
+    /// <summary>The latest release, 0.7.0. A rolling upgrade starts from it.</summary>
+    public const string Last = "045b0823";
 
     /// <summary>Release 0.4.0, whose jacket is in stored checkpoints.</summary>
     public const string Fifth = "3ea278a1";
@@ -26,16 +26,12 @@ public static class ReleaseBuild
         [ -f "$copy/unpacked" ] || { git archive "$commit" | tar -x -C "$copy" && touch "$copy/unpacked"; }
         sources=$commit$source$([ "$source" != current ] || cat "$project"/*.cs | cksum)
         [ "$(cat "$copy/$project/built")" != "$sources" ] || exit 0
-        [ -z "$source" ] || rm -f "$copy/$project"/*.cs
-        case $source in
-          current) cp "$project"/*.cs "$copy/$project" ;;
-          ?*) git archive "$source" "$project/*.cs" | tar -xm -C "$copy" ;;
-        esac
+        [ "$source" != current ] || { rm -f "$copy/$project"/*.cs && cp "$project"/*.cs "$copy/$project"; }
         git merge-base --is-ancestor c6e6785d "$commit" ||
           find "$copy/src" -name 'Libc*.cs' -exec sed -i 's/OpenNonBlocking = 0x800/OpenNonBlocking = 0/' {} +
         . eng/compiler-settings.sh && cd "$copy" && rm -f global.json
-        printf '<Solution>%s</Solution>' "$(printf '<Project Path="%s" />' src/Node/*.csproj src/Ccrctl/*.csproj \
-          src/Services/Manager/*.csproj src/Services/Location/*.csproj src/Services/Files/*.csproj)" >programs.slnx
+        programs=$(find src | grep -E '/Ccr\.(Node|Ccrctl|Services\.(Manager|Location|Files))\.csproj$')
+        printf '<Solution>%s</Solution>' "$(printf '<Project Path="%s" />' $programs)" >programs.slnx
         CCR_ARTIFACTS=$PWD/artifacts dotnet build "${project:-programs.slnx}" -c Release -v q --nologo -m:1 \
           -nodeReuse:false -p:ShouldUnsetParentConfigurationAndPlatform=false \
           -p:RunAnalyzers=false -p:TreatWarningsAsErrors=false -p:NuGetAudit=false -p:RollForward=Major 9>&-
@@ -44,9 +40,9 @@ public static class ReleaseBuild
 
     /// <summary>Returns the path of a program's assembly.</summary>
     /// <param name="commit">The release.</param>
-    /// <param name="project">The project's directory: "src/Node".</param>
+    /// <param name="project">The project's directory: "samples/Replicas".</param>
     /// <param name="assembly">The file that it builds.</param>
-    /// <param name="source">Another commit, or <see cref="Current"/>, for the program's own source files.</param>
+    /// <param name="source"><see cref="Current"/> to take the program's own source files from the working tree.</param>
     public static async Task<string> OfAsync(string commit, string project, string assembly, string source = "")
     {
         string copy = await BuildAsync(commit, project, source);

@@ -16,12 +16,7 @@ public sealed partial class ReleasedSampleTests : IDisposable
         + "Ccr.Grpc Ccr.Http Ccr.Manager Ccr.RabbitMQ Ccr.Runtime Ccr.Testing Ccr.Wolverine";
 
     /// <summary>The deliberate breaks. All other code of the release is built unchanged.</summary>
-    private static readonly Break[] Breaks =
-    [
-        new(
-            "| The package `Ccr.SystemTransactions` is gone. | Reference `Ccr.Runtime`.",
-            "samples/NpgsqlOrphan/NpgsqlOrphan.csproj", "\"Ccr.SystemTransactions\"", "\"Ccr.Runtime\""),
-    ];
+    private static readonly Break[] Breaks = [];
 
     private readonly Newcomer _user = new();
 
@@ -85,7 +80,7 @@ public sealed partial class ReleasedSampleTests : IDisposable
         [
             .. from file in Directory.GetFiles(PathOf(""), "*.md", SearchOption.AllDirectories)
                let page = Path.GetRelativePath(PathOf(""), file)
-               where Path.GetDirectoryName(page) is not ("docs/adr" or "docs/analyzers") // these show no programs
+               where Path.GetDirectoryName(page) is not ("docs/internals/adr" or "docs/dotnet/analyzers") // no programs
                from source in ManualCode.SourcesOf(ManualPage.PiecesOf(page, File.ReadAllText(file)))
                select source,
         ];
@@ -115,9 +110,9 @@ public sealed partial class ReleasedSampleTests : IDisposable
     private static void UsePackages(string project) =>
         File.WriteAllText(project, Reference().Replace(File.ReadAllText(project), reference =>
         {
-            XDocument library =
-                XDocument.Load(Path.GetFullPath(reference.Groups[1].Value, Path.GetDirectoryName(project)!));
-            string id = library.Descendants("PackageId").Concat(library.Descendants("AssemblyName")).First().Value;
+            string library = Path.GetFullPath(reference.Groups[1].Value, Path.GetDirectoryName(project)!);
+            string id = XDocument.Load(library).Descendants("PackageId").SingleOrDefault()?.Value
+                ?? Path.GetFileNameWithoutExtension(library);
             return $"<PackageReference Include=\"{id}\" VersionOverride=\"{Checkout.Version}\"";
         }));
 
