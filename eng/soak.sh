@@ -109,7 +109,7 @@ passed=0 failed=0
 count() {
   passed=$((passed + $1)) failed=$((failed + $2))
   printf '%-14s %5d passed %4d failed %6d s\n' "$layer" "$1" "$2" $((SECONDS - began))
-  [ "$2" = 0 ] || grep -v '^\s*Passed ' "$results/$layer.log"
+  [ "$2" = 0 ] || cat "$results/$layer.log"
 }
 
 for row in "${layers[@]}"; do
@@ -153,9 +153,10 @@ for row in "${layers[@]}"; do
     rm -f "$CCR_EVIDENCE/$layer.$kills.json" "$CCR_EVIDENCE/$layer.$kills-$portion.json"
   fi
   mkdir -p "$CCR_EVIDENCE"
+  rm -f "$results/$layer.trx"
   # shellcheck disable=SC2086 # a layer may have several settings
-  env CCR_SOAK=1 $setting dotnet vstest "$artifacts/bin/$name/release/$name.dll" "--TestCaseFilter:$filter" \
-    "--logger:trx;LogFileName=$layer.trx" "--ResultsDirectory:$results" >"$results/$layer.log" 2>&1
+  env CCR_SOAK=1 $setting dotnet "$artifacts/bin/$name/release/$name.dll" -filterVSTest "$filter" \
+    -preEnumerateTheories -noColor -result-trx "$results/$layer.trx" >"$results/$layer.log" 2>&1
   counters=$(grep -o '<Counters [^>]*' "$results/$layer.trx" 2>/dev/null)
   p=$(sed 's/.* passed="\([0-9]*\)".*/\1/' <<<"$counters")
   f=$(sed 's/.* failed="\([0-9]*\)".*/\1/' <<<"$counters")

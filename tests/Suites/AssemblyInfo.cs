@@ -1,4 +1,10 @@
+using Ccr.TestSupport.Framework;
+using Xunit.Sdk;
+using Xunit.v3;
+
 // Part of every suite. A process runs one test at a time, and ./ccr test decides how many processes run.
-[assembly: CollectionBehavior(DisableTestParallelization = true)]
-[assembly: TestCollectionOrderer("Ccr.TestSupport.NameOrder", "Ccr.TestSupport")]
-[assembly: TestFramework("Ccr.TestSupport.SkippingFramework", "Ccr.TestSupport")]
+// With a limit on its threads, xunit would give the thread pool more threads than an application has.
+[assembly: Parallelization(Mode = ParallelMode.None, MaxThreads = -1)]
+[assembly: TestCollectionOrderer<NameOrder>, TestClassOrderer<NameOrder>, TestMethodOrderer<NameOrder>]
+[assembly: TestFramework(typeof(SuiteFramework))]
+[assembly: AssemblyFixture<CostRecorder>]

@@ -28,11 +28,11 @@ public sealed class ShopFactory : WebApplicationFactory<Program>, IAsyncLifetime
         await ExecuteAsync(ConnectionString("stock"), """INSERT INTO "Products" VALUES ('bicycle', 10)""");
     }
 
-    Task IAsyncLifetime.InitializeAsync() => Task.Run(StartServer); // the shop creates its databases
+    public async ValueTask InitializeAsync() => await Task.Run(StartServer); // the shop creates its databases
 
-    async Task IAsyncLifetime.DisposeAsync()
+    public override async ValueTask DisposeAsync()
     {
-        await DisposeAsync(); // stop the application before its databases go
+        await base.DisposeAsync(); // stop the application before its databases go
         foreach (string database in Databases)
         {
             await ExecuteAsync(_server, $"DROP DATABASE {_prefix}{database} WITH (FORCE)");

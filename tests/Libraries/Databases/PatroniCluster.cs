@@ -98,7 +98,7 @@ public sealed class PatroniCluster : IAsyncDisposable
         await Until.TrueAsync(
             async () =>
             {
-                await Until.PassedAsync(PollGap);
+                await Task.Delay(PollGap);
                 return await FindAsync("primary") is not null;
             },
             "the standby is promoted", LimitMs);
@@ -151,7 +151,7 @@ public sealed class PatroniCluster : IAsyncDisposable
     private Task SettleAsync() => Until.TrueAsync(
         async () =>
         {
-            await Until.PassedAsync(PollGap);
+            await Task.Delay(PollGap);
             try
             {
                 return await FindAsync(_nodes[0].Link is null ? "sync" : "replica") is not null

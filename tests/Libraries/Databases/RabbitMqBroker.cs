@@ -97,7 +97,7 @@ public sealed class RabbitMqBroker : IAsyncDisposable
 
             using TcpClient client = new(AddressFamily.InterNetwork);
             await client.ConnectAsync(IPAddress.Loopback, port).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await (client.Connected ? Task.CompletedTask : Until.PassedAsync(TimeSpan.FromMilliseconds(100)));
+            await (client.Connected ? Task.CompletedTask : Task.Delay(TimeSpan.FromMilliseconds(100)));
             return client.Connected;
         }
     }

@@ -31,7 +31,7 @@ internal sealed class SteadyLoad : IAsyncDisposable
     {
         List<Task> running = [];
         long began = Stopwatch.GetTimestamp();
-        for (int due = 0; !_isStopping; await Until.PassedAsync(TimeSpan.FromMilliseconds(5)))
+        for (int due = 0; !_isStopping; await Task.Delay(TimeSpan.FromMilliseconds(5)))
         {
             running.RemoveAll(one => one.IsCompleted);
             for (; due < Stopwatch.GetElapsedTime(began).TotalSeconds * perSecond; due++)

@@ -183,10 +183,10 @@ public class TcpProxy : IDisposable
     {
         while (isRequest ? BlocksRequests : BlocksResponses)
         {
-            await Until.PassedAsync(TimeSpan.FromMilliseconds(10), Stopping);
+            await Task.Delay(TimeSpan.FromMilliseconds(10), Stopping);
         }
 
-        await (!isRequest && Delay > TimeSpan.Zero ? Until.PassedAsync(Delay) : Task.CompletedTask);
+        await (!isRequest && Delay > TimeSpan.Zero ? Task.Delay(Delay) : Task.CompletedTask);
     }
 
     private Task SetAsync(Trap trap) => (_trap = trap).Sprung.Task.WaitAsync(TimeSpan.FromMinutes(1));

@@ -1,4 +1,5 @@
 using System.Reflection;
+using System.Runtime.InteropServices;
 
 namespace Ccr.TestSupport;
 
@@ -10,6 +11,10 @@ public static class ThisBuild
 
     /// <summary>The directory for everything that builds and runs produce.</summary>
     public static string Artifacts { get; } = Path.TrimEndingDirectorySeparator(Metadata("Artifacts"));
+
+    /// <summary>The dotnet program. Under dotnet test, this process is the suite's own executable instead.</summary>
+    public static string Dotnet { get; } =
+        Path.GetFullPath("../../../dotnet", RuntimeEnvironment.GetRuntimeDirectory());
 
     /// <summary>A file of another project's output, in the configuration of the running tests.</summary>
     public static string OutputOf(string project, string file) => Path.GetFullPath(

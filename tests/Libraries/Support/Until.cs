@@ -29,13 +29,6 @@ public static class Until
     public static Task PromptlyAsync(Func<Task<bool>> condition, string what, int limitMs) =>
         PollAsync(condition, () => what, TimeSpan.FromMilliseconds(limitMs), s_poll, CancellationToken.None);
 
-    /// <summary>Lets time pass. Use it only for the duration of an injected fault.</summary>
-    public static async Task PassedAsync(TimeSpan time, CancellationToken cancellation = default)
-    {
-        using PeriodicTimer timer = new(time > s_poll ? time : s_poll);
-        await timer.WaitForNextTickAsync(cancellation);
-    }
-
     private static async Task PollAsync(
         Func<Task<bool>> condition, Func<string> what, TimeSpan limit, TimeSpan longestPause,
         CancellationToken cancellation)
@@ -50,7 +43,8 @@ public static class Until
 
             // The fastest check shows the cost. The others may have waited for a processor.
             longestPause = Min(longestPause, (watch.Elapsed - asked) * PausePerCost);
-            await PassedAsync(Min(longestPause, watch.Elapsed / WaitPerPause), cancellation);
+            TimeSpan pause = Min(longestPause, watch.Elapsed / WaitPerPause);
+            await Task.Delay(pause > s_poll ? pause : s_poll, cancellation);
         }
     }
 

@@ -15,7 +15,7 @@ internal static class ArtemisCommand
         Environment =
         {
             ["PATH"] = "/usr/bin:/bin:/usr/sbin:/sbin",
-            ["DOTNET_ROOT"] = Path.GetDirectoryName(Environment.ProcessPath),
+            ["DOTNET_ROOT"] = Path.GetDirectoryName(ThisBuild.Dotnet),
         },
     };
 }

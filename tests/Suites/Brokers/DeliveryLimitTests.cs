@@ -98,7 +98,7 @@ public sealed class DeliveryLimitTests(SharedBroker shared) : ConsumerShop(share
         TaskCompletionSource second = new(TaskCreationOptions.RunContinuationsAsynchronously);
         RabbitMqConsumer first = await ConsumeAsync(options, (message, cancel) =>
             message.Id == "2" && second.TrySetResult()
-                ? new TaskCompletionSource().Task.WaitAsync(cancel)
+                ? Task.Delay(Timeout.Infinite, cancel)
                 : throw new FormatException());
         await second.Task;
         await first.StopAsync(new CancellationToken(canceled: true));
@@ -159,7 +159,7 @@ public sealed class DeliveryLimitTests(SharedBroker shared) : ConsumerShop(share
         RabbitMqConsumer consumer = await ConsumeAsync(handle: (_, cancel) =>
         {
             entered.TrySetResult();
-            return new TaskCompletionSource().Task.WaitAsync(cancel);
+            return Task.Delay(Timeout.Infinite, cancel);
         });
         await entered.Task;
         await (meanwhile?.Invoke() ?? Task.CompletedTask);

@@ -1,5 +1,4 @@
 using Ccr.Demo.Messages;
-using Xunit.Abstractions;
 
 namespace Ccr.Brokers.Tests;
 

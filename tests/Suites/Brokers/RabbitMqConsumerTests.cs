@@ -22,7 +22,7 @@ public sealed class RabbitMqConsumerTests(SharedBroker shared) : Shop, IAsyncLif
     private Func<ReceivedMessage, Task> _afterWork = _ => Task.CompletedTask;
     private Uri _broker = null!;
 
-    async Task IAsyncLifetime.InitializeAsync()
+    async ValueTask IAsyncLifetime.InitializeAsync()
     {
         _broker = (await shared.GetAsync()).Address;
         await Queues.CreateAsync(_broker, _queue);
@@ -110,7 +110,7 @@ public sealed class RabbitMqConsumerTests(SharedBroker shared) : Shop, IAsyncLif
             await using RabbitMqConsumer consumer = new(Ccr, new(_broker, other), (message, cancel) =>
             {
                 got.TrySetResult(message.RoutingKey);
-                return new TaskCompletionSource().Task.WaitAsync(cancel);
+                return Task.Delay(Timeout.Infinite, cancel);
             });
             await consumer.StartAsync(default);
 

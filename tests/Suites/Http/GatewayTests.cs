@@ -31,7 +31,7 @@ public abstract partial class GatewayTests(World world, bool byAddCcr) : IAsyncL
     private Action<IHttpClientBuilder> _defaults = Retries;
     private bool _asStream;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _endpoint = AddAsync;
         _service = await ServeAsync(_name);
@@ -40,7 +40,7 @@ public abstract partial class GatewayTests(World world, bool byAddCcr) : IAsyncL
         _action = await world.Tokyo.Client.OpenAsync();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _gate.TrySetResult();
         await _action.DisposeAsync();

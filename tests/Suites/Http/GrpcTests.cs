@@ -29,7 +29,7 @@ public sealed partial class GrpcTests(World world) : IAsyncLifetime
 
     public static TheoryData<MethodType> Kinds => [.. Enum.GetValues<MethodType>()];
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _stock = await GrpcService.StartAsync(world.Osaka, world.NewName("osaka"));
         AfterAdding(_ => { });
@@ -39,7 +39,7 @@ public sealed partial class GrpcTests(World world) : IAsyncLifetime
         await TestService.AddAsync(world.Orders, _row, CancellationToken.None);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _gate.TrySetResult();
         await _action.DisposeAsync();

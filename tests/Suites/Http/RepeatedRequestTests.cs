@@ -15,7 +15,7 @@ public sealed class RepeatedRequestTests(World world) : IAsyncLifetime
     private ForgetfulProxy _proxy = null!;
     private HttpClient _http = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _stock = await TestService.StartAsync(world.Osaka, world.NewName("osaka"), world.Stock);
         await world.Tokyo.FindsAsync(_stock.Service.Name);
@@ -23,7 +23,7 @@ public sealed class RepeatedRequestTests(World world) : IAsyncLifetime
         _http = _stock.NewClient(_proxy.Address);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _http.Dispose();
         _proxy.Dispose();

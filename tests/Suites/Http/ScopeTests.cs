@@ -17,7 +17,7 @@ public sealed class ScopeTests(World world) : IAsyncLifetime
     private CcrTransactions _ccr = null!;
     private TestService _stock = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _ccr = Transactions();
         _stock = await TestService.StartAsync(
@@ -25,7 +25,7 @@ public sealed class ScopeTests(World world) : IAsyncLifetime
         await world.Tokyo.FindsAsync(_stock.Service.Name);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _ccr.DisposeAsync();
         await _stock.DisposeAsync();

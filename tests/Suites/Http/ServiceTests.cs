@@ -11,14 +11,14 @@ public sealed class ServiceTests(World world) : IAsyncLifetime
     private TestService _stock = null!;
     private HttpClient _http = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _stock = await TestService.StartAsync(world.Osaka, world.NewName("osaka"), world.Stock);
         await world.Tokyo.FindsAsync(_stock.Service.Name);
         _http = _stock.NewClient();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _http.Dispose();
         await _stock.DisposeAsync();

@@ -11,9 +11,9 @@ public sealed class ShopTests(ShopTests.Parts parts) : IClassFixture<ShopTests.P
 {
     private static int s_names;
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await using Shop any = NewShop(parts.Tokyo, parts.Osaka);
         await any.ForgetAsync();
@@ -100,7 +100,7 @@ public sealed class ShopTests(ShopTests.Parts parts) : IClassFixture<ShopTests.P
 
         internal Part Osaka { get; private set; } = null!;
 
-        public async Task InitializeAsync()
+        public async ValueTask InitializeAsync()
         {
             PostgreSqlCluster[] clusters = await Task.WhenAll(
                 PostgreSqlCluster.StartNewAsync(), PostgreSqlCluster.StartNewAsync());
@@ -110,7 +110,7 @@ public sealed class ShopTests(ShopTests.Parts parts) : IClassFixture<ShopTests.P
             Tokyo = new Part(await TestNode.StartAsync("tokyo", new() { ["osaka"] = osaka.Address }), clusters[0]);
         }
 
-        public async Task DisposeAsync()
+        public async ValueTask DisposeAsync()
         {
             foreach (Part part in (Part[])[Tokyo, Osaka])
             {

@@ -7,7 +7,7 @@ namespace Ccr.Monitoring.Tests;
 
 /// <summary>A program at tokyo keeps a lock on a file of osaka. The operator finds it, and ends it.</summary>
 [Trait("Category", "Long")]
-public sealed class BlockerTests : IAsyncLifetime, IDisposable
+public sealed class BlockerTests : IAsyncLifetime
 {
     private const string Program = "<b>shop</b>";
 
@@ -19,7 +19,7 @@ public sealed class BlockerTests : IAsyncLifetime, IDisposable
 
     public BlockerTests() => _tokyo = new("tokyo", _osaka.AsPeer);
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await Task.WhenAll(_osaka.StartAsync(), _tokyo.StartAsync());
         _hung = await CcrClient.ConnectAsync(_tokyo.Layout.ManagerSocket, new CcrClientOptions { Program = Program });
@@ -29,15 +29,11 @@ public sealed class BlockerTests : IAsyncLifetime, IDisposable
         await _files.ReplaceTextAsync(_blocker, "osaka.files", "stock", "1");
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _files.DisposeAsync();
         await _hung.DisposeAsync();
         await _other.DisposeAsync();
-    }
-
-    public void Dispose()
-    {
         _tokyo.Dispose();
         _osaka.Dispose();
     }

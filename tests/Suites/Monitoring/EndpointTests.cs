@@ -174,19 +174,19 @@ public sealed class EndpointTests(EndpointTests.Fixture fixture) : IClassFixture
 
         internal Socket Systemd { get; } = new(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
 
-        public Task InitializeAsync()
+        public async ValueTask InitializeAsync()
         {
             Node.Layout.Tls.Create(NodeName.Parse("tokyo"), null, DateTimeOffset.UtcNow);
             string notify = Path.Combine(Node.Layout.Root, "notify");
             Systemd.Bind(new UnixDomainSocketEndPoint(notify));
-            return Node.StartAsync(null, "env", $"NOTIFY_SOCKET={notify}", "WATCHDOG_USEC=2000000");
+            await Node.StartAsync(null, "env", $"NOTIFY_SOCKET={notify}", "WATCHDOG_USEC=2000000");
         }
 
-        public Task DisposeAsync()
+        public ValueTask DisposeAsync()
         {
             Systemd.Dispose();
             Node.Dispose();
-            return Task.CompletedTask;
+            return ValueTask.CompletedTask;
         }
     }
 }

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Transactions;
 using Ccr.Client;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

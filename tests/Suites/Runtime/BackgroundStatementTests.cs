@@ -3,7 +3,6 @@ using System.Diagnostics;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -1,5 +1,3 @@
-using Xunit.Abstractions;
-
 namespace Ccr.Runtime.Tests;
 
 /// <summary>With a binary log, MariaDB answers XA COMMIT ... ONE PHASE before it would survive a crash.</summary>

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using System.Text;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

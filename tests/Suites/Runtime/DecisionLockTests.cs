@@ -1,6 +1,5 @@
 using System.Data.Common;
 using Ccr.Resources.Xa;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

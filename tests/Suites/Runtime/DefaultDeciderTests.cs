@@ -7,7 +7,6 @@ using Ccr.Resources.Xa;
 using Microsoft.Extensions.Hosting;
 using MySqlConnector;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -5,7 +5,6 @@ using System.Diagnostics.Metrics;
 using System.Transactions;
 using Ccr.Client.Watching;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -9,7 +9,6 @@ using Ccr.SystemTransactions;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -3,7 +3,6 @@ using System.Transactions;
 using Hangfire;
 using Hangfire.PostgreSql;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

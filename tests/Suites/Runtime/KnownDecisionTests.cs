@@ -3,7 +3,6 @@ using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Databases;
 using Microsoft.Extensions.Hosting;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

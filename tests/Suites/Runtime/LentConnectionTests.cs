@@ -3,7 +3,6 @@ using System.Transactions;
 using Ccr.Client;
 using Ccr.Resources.Xa;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

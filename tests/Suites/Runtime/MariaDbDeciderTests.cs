@@ -3,7 +3,6 @@ using Ccr.Client;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
 using MySqlConnector;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 
@@ -21,7 +20,7 @@ public sealed class MariaDbDeciderTests(Servers servers, ITestOutputHelper outpu
 
     private Guid Key => AssistedName.For(_action.Manager, _action.Id);
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         (_orders, _stock) = (await DatabaseAsync("orders", true), await DatabaseAsync("stock", true));
         _ccr = await StartAsync([_orders, _stock]);
@@ -32,11 +31,12 @@ public sealed class MariaDbDeciderTests(Servers servers, ITestOutputHelper outpu
         await InsertAsync(await _action.OpenAsync(_ccr.Database("stock")), 1);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _other.DisposeAsync();
         await _action.DisposeAsync();
         await _ccr.DisposeAsync();
+        Dispose();
     }
 
     [Fact]

@@ -1,6 +1,5 @@
 using Ccr.Client;
 using Mono.Cecil;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

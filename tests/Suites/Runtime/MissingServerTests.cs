@@ -2,7 +2,6 @@ using Ccr.CcrManager;
 using Ccr.Demo;
 using Ccr.Resources.Databases;
 using Microsoft.Extensions.Hosting;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

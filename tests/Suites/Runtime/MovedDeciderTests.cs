@@ -1,5 +1,3 @@
-using Xunit.Abstractions;
-
 namespace Ccr.Runtime.Tests;
 
 /// <summary>A deciding database gets another identity from pg_upgrade, or from a dump and restore.</summary>

@@ -5,7 +5,6 @@ using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
 using Ccr.SystemTransactions;
 using MySql.Data.MySqlClient;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 
@@ -23,7 +22,7 @@ public sealed class MySqlServerTests(Servers servers, ITestOutputHelper output)
     /// <summary>With TLS, which is the default of both drivers.</summary>
     private string Login => $"Server=127.0.0.1;Port={_server.Port};Database=test;User ID=shop;Password=example";
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _server = await MariaDbInstance.StartMySqlAsync();
         _gate = new TcpProxy(_server.Port);
@@ -38,10 +37,11 @@ public sealed class MySqlServerTests(Servers servers, ITestOutputHelper output)
             """);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _gate.Dispose();
         await _server.DisposeAsync();
+        Dispose();
     }
 
     /// <summary>A restart empties the server's cache of passwords, so recovery needs the full login.</summary>

@@ -2,7 +2,6 @@ using System.Transactions;
 using Ccr.Resources.Xa;
 using MySqlConnector;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

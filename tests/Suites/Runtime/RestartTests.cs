@@ -1,5 +1,3 @@
-using Xunit.Abstractions;
-
 namespace Ccr.Runtime.Tests;
 
 /// <summary>A program is killed within a commit. Its next start returns only when that commit has ended.</summary>

@@ -2,7 +2,6 @@ using System.Text;
 using System.Transactions;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
-using Xunit.Abstractions;
 using IsolationLevel = System.Data.IsolationLevel;
 
 namespace Ccr.Runtime.Tests;
@@ -102,7 +101,7 @@ public abstract class RunnerContract
     {
         Exception? error = await Ccr.RunAsync(
             cancel => Record.ExceptionAsync(
-                () => Ccr.RunAsync(_ => SendAsync("inner"), new() { IsolationLevel = inner }, cancel)),
+                () => Ccr.RunAsync(_ => SendAsync("inner"), new() { IsolationLevel = inner }, cancel)).AsTask(),
             new CcrRunOptions { IsolationLevel = outer });
 
         Assert.Equal(runs ? null : typeof(InvalidOperationException), error?.GetType());
@@ -138,7 +137,7 @@ public abstract class RunnerContract
     public async Task A_failed_inner_call_prevents_the_commit_and_a_failed_savepoint_does_not()
     {
         await Assert.ThrowsAsync<TransactionAbortedException>(() => Ccr.RunAsync(
-            cancel => Record.ExceptionAsync(() => Ccr.RunAsync(_ => SendAndThrowAsync("inner"), cancel))));
+            cancel => Record.ExceptionAsync(() => Ccr.RunAsync(_ => SendAndThrowAsync("inner"), cancel)).AsTask()));
         await Ccr.RunAsync(async cancel =>
         {
             await Assert.ThrowsAsync<FormatException>(
@@ -258,7 +257,7 @@ public sealed class FakeRunnerTests : RunnerContract
 [Collection(nameof(Servers))]
 [Trait("Category", "Integration")]
 public sealed class RealRunnerTests(Servers servers, ITestOutputHelper output)
-    : RunnerContract, IAsyncLifetime, IDisposable
+    : RunnerContract, IAsyncLifetime
 {
     private readonly Shop _shop = new(servers, output);
     private CcrRuntime _ccr = null!;
@@ -269,11 +268,13 @@ public sealed class RealRunnerTests(Servers servers, ITestOutputHelper output)
 
     protected override ICcrInbox Inbox => _ccr.Inbox;
 
-    public async Task InitializeAsync() => _ccr = await _shop.StartAsync();
+    public async ValueTask InitializeAsync() => _ccr = await _shop.StartAsync();
 
-    public async Task DisposeAsync() => await _ccr.DisposeAsync();
-
-    public void Dispose() => _shop.Dispose();
+    public async ValueTask DisposeAsync()
+    {
+        await _ccr.DisposeAsync();
+        _shop.Dispose();
+    }
 
     protected override Task<string[]> SentAsync() => _shop.SentAsync();
 

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Options;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -2,7 +2,6 @@ using System.Transactions;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

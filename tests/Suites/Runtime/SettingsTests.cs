@@ -1,6 +1,5 @@
 using Ccr.CcrManager;
 using Ccr.Client;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

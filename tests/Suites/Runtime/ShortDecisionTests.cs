@@ -1,5 +1,3 @@
-using Xunit.Abstractions;
-
 namespace Ccr.Runtime.Tests;
 
 /// <summary>On a server without standbys, later decisions use a shorter statement with the same guarantees.</summary>

@@ -1,6 +1,5 @@
 using System.Transactions;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -7,7 +7,6 @@ using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -12,16 +12,16 @@ public sealed class SessionTests(Servers servers) : SidecarTest(servers)
 
     private string Insert => $"INSERT INTO ledger VALUES ('{Id}')";
 
-    public override async Task InitializeAsync()
+    public override async ValueTask InitializeAsync()
     {
         await base.InitializeAsync();
         _transaction = await ProgramTransaction.BeginAsync(Shop);
     }
 
-    public override Task DisposeAsync()
+    public override async ValueTask DisposeAsync()
     {
         _transaction.Dispose();
-        return base.DisposeAsync();
+        await base.DisposeAsync();
     }
 
     [Theory]

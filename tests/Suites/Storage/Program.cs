@@ -1,9 +1,15 @@
 using Ccr.AtomicActionLog.Tests;
 using Ccr.Resources.Files.Tests.Support;
 
-return args switch
+namespace Ccr.Storage.Tests;
+
+/// <summary>Runs the tests, or a program that a test starts. Those begin with a verb.</summary>
+internal static class Program
 {
-    ["append", string directory, string first] => AppendingProgram.Run(directory, first),
-    [string part] => await InProcessRunner.RunAsync(part),
-    _ => await ChildProgram.RunAsync(args),
-};
+    public static async Task<int> Main(string[] args) => args switch
+    {
+        ["append", string directory, string first] => AppendingProgram.Run(directory, first),
+        [[not '-', ..], ..] => await ChildProgram.RunAsync(args),
+        _ => await SuiteProgram.Main(args),
+    };
+}

@@ -63,10 +63,10 @@ internal static partial class StyleRules
         Hits(CodeOnly(file), Blocking(), "blocks a thread on asynchronous work: await it");
 
     public static IEnumerable<string> SleepsAndSkips(SourceFile file) =>
-        Hits(CodeOnly(file), SleepOrSkip(), "wait for the condition, and run every test");
+        Hits(CodeOnly(file), SleepOrSkip(), "block no thread, and run every test");
 
-    public static IEnumerable<string> NeverDisposed(SourceFile file) => Hits(
-        CodeOnly(file), AsyncDisposableTests(), "xunit ends a class of tests by IDisposable or IAsyncLifetime alone");
+    public static IEnumerable<string> NeverDisposed(SourceFile file) =>
+        Hits(CodeOnly(file), TwiceDisposable(), "xunit calls only DisposeAsync, and never Dispose");
 
     private static bool IsCode(SourceFile file) =>
         file.Path is "ccr" or "ccr.cmd" or ".ci/run" || CodeEndings.Contains(Path.GetExtension(file.Path));
@@ -95,9 +95,9 @@ internal static partial class StyleRules
     [GeneratedRegex(@"\.Result\b\s*[;,)]|\.GetAwaiter\(\)\.GetResult\(\)|\.Wait\(\)")]
     private static partial Regex Blocking();
 
-    [GeneratedRegex(@"class \w+Tests\b(?!.*\bIAsyncLifetime\b).*\bIAsyncDisposable\b")]
-    private static partial Regex AsyncDisposableTests();
+    [GeneratedRegex(@"\bIAsyncLifetime, IDisposable\b|\bIDisposable, IAsyncLifetime\b")]
+    private static partial Regex TwiceDisposable();
 
-    [GeneratedRegex(@"Thread\.Sleep|Task\.Delay\(|\bSkip\s*=(?!=)|Assert\.Skip|Skip\.If")]
+    [GeneratedRegex(@"Thread\.Sleep|\bSkip\s*=(?!=)|Assert\.Skip|Skip\.If")]
     private static partial Regex SleepOrSkip();
 }

@@ -68,8 +68,8 @@ public sealed class StyleRulesTests
     [Fact]
     public void A_class_of_tests_that_is_never_disposed_of_is_found()
     {
-        Assert.Single(StyleRules.NeverDisposed(Source("public sealed class ATests : IAsyncDisposable")));
-        Assert.Empty(StyleRules.NeverDisposed(Source("public sealed class ATests : IAsyncLifetime, IAsyncDisposable")));
+        Assert.Single(StyleRules.NeverDisposed(Source("public sealed class ATests : IAsyncLifetime, IDisposable")));
+        Assert.Empty(StyleRules.NeverDisposed(Source("public sealed class ATests : IAsyncLifetime")));
     }
 
     [Fact]

@@ -32,7 +32,7 @@ public sealed class StyleTests
     public void No_thread_waits_for_asynchronous_work() => Finding.None(Product.SelectMany(StyleRules.BlockingWaits));
 
     [Fact]
-    public void No_test_sleeps_or_is_skipped() => Finding.None(
+    public void No_test_blocks_in_a_sleep_or_is_skipped() => Finding.None(
         Repository.CSharp.Where(f => f.IsIn("tests") && !f.IsIn("tests/Suites/Style"))
             .SelectMany(StyleRules.SleepsAndSkips));
 

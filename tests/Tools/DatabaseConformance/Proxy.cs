@@ -57,7 +57,7 @@ internal sealed class Proxy(string name, DnsEndPoint server, Steps steps) : TcpP
         {
             // The server must execute a late request. It does not answer one whose rest was lost with the client.
             await Task.WhenAny(
-                connection.Server.ReceiveAsync(Memory<byte>.Empty).AsTask(), Until.PassedAsync(LateReplyTimeout));
+                connection.Server.ReceiveAsync(Memory<byte>.Empty).AsTask(), Task.Delay(LateReplyTimeout));
         }
     }
 }

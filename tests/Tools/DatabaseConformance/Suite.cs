@@ -169,16 +169,16 @@ internal sealed class Suite(Testbed bed, Action<string> report)
                     break;
                 case Part.LateRequest:
                     held.DisconnectClient();
-                    await Until.PassedAsync(FaultDuration);
+                    await Task.Delay(FaultDuration);
                     held.Delivers.SetResult(true);
-                    await Until.PassedAsync(FaultDuration / 4);
+                    await Task.Delay(FaultDuration / 4);
                     break;
                 case Part.KillServer:
                     bed.Proxy?.Refuses = true;
                     await bed.Target.CrashServer!();
                     bed.Proxy?.Disconnect(reset: true);
                     held.Delivers.SetResult(step.Database != Tested);
-                    await Task.WhenAny(answer, Until.PassedAsync(FaultDuration));
+                    await Task.WhenAny(answer, Task.Delay(FaultDuration));
                     await EventuallyAsync("the server is back", () => bed.HasTableAsync(Tested));
                     break;
                 default:

@@ -158,7 +158,7 @@ internal sealed class Testbed : IDisposable
         async () =>
         {
             bool holds = await condition();
-            await (holds ? Task.CompletedTask : Until.PassedAsync(TimeSpan.FromMilliseconds(200)));
+            await (holds ? Task.CompletedTask : Task.Delay(TimeSpan.FromMilliseconds(200)));
             return holds;
         },
         () => what, Timeout);

@@ -21,6 +21,9 @@ internal sealed partial class Detection(SeededTree tree, int seeds, int limitSec
 {
     private const int ApplicationControlSeeds = 60;
 
+    /// <summary>The exit code of a suite that -stopOnFail has ended: the low byte of 0xC000013A.</summary>
+    private const int StoppedAtFailure = 0x3A;
+
     /// <summary>Tests one fault.</summary>
     public async Task<Catch> ForAsync(SeededFault fault, CancellationToken cancellation)
     {
@@ -51,7 +54,8 @@ internal sealed partial class Detection(SeededTree tree, int seeds, int limitSec
     {
         string[] lines = said.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         string? line = lines.FirstOrDefault(l => l.StartsWith("seed ", StringComparison.Ordinal) && l.Contains(": "))
-            ?? lines.FirstOrDefault(l => l.StartsWith("Failed ", StringComparison.Ordinal))
+            ?? lines.Zip(lines.Skip(1)).Where(pair => pair.First.EndsWith(" [FAIL]", StringComparison.Ordinal))
+                .Select(pair => $"Failed {pair.First[..^" [FAIL]".Length]}: {pair.Second}").FirstOrDefault()
             ?? lines.LastOrDefault();
         return line ?? "it said nothing";
     }
@@ -94,7 +98,7 @@ internal sealed partial class Detection(SeededTree tree, int seeds, int limitSec
             return (-1, $"not ended after {limitSeconds} s");
         }
 
-        return (process.ExitCode, await output + await errors);
+        return (process.ExitCode == StoppedAtFailure ? 1 : process.ExitCode, await output + await errors);
     }
 
     private string[] Arguments(Detector detector, SeededFault? fault) => detector switch
@@ -106,14 +110,17 @@ internal sealed partial class Detection(SeededTree tree, int seeds, int limitSec
             .. Applications(detector), $"1..{(fault is null ? ApplicationControlSeeds : 10 * seeds)}",
             "--jobs", fault is null ? "2" : "1", "--until-failure", "--plan", fault?.Plan ?? "",
         ],
-        Detector.Artemis => [Program("Ccr.Artemis.Tests"), "Ccr.Artemis.Tests.ServerTests"],
-        Detector.Standbys => ["test", Program("Ccr.Runtime.Tests"), "--filter", "ReaderWaitTests"],
-        Detector.Judge => [Program("Ccr.Sidecar.Tests"), "Ccr.Sidecar.Tests.Services.JudgeTests"],
-        Detector.Sessions => ["test", Program("Ccr.Sidecar.Tests"), "--filter", "Seeded|Differential|AdvisoryLock"],
-        Detector.Core => [Program("Ccr.Core.Tests"), "Ccr.AtomicActions.Tests."],
-        Detector.Files => [Program("Ccr.Storage.Tests"), "Ccr.Resources.Files.Tests."],
-        _ => [Program("Ccr.Storage.Tests"), ".Damage."],
+        Detector.Artemis => Tests("Artemis", "Ccr.Artemis.Tests.ServerTests"),
+        Detector.Standbys => Tests("Runtime", "ReaderWaitTests"),
+        Detector.Judge => Tests("Sidecar", "Ccr.Sidecar.Tests.Services.JudgeTests"),
+        Detector.Sessions => Tests("Sidecar", "Seeded|Differential|AdvisoryLock"),
+        Detector.Core => Tests("Core", "Ccr.AtomicActions.Tests."),
+        Detector.Files => Tests("Storage", "Ccr.Resources.Files.Tests."),
+        _ => Tests("Storage", ".Damage."),
     };
+
+    private string[] Tests(string suite, string filter) =>
+        [Program($"Ccr.{suite}.Tests"), "-filterVSTest", filter, "-stopOnFail", "-noColor", "-noAutoReporters"];
 
     private string[] Applications(Detector detector) =>
         [Program("Ccr.ApplicationSimulation"), .. detector == Detector.Services ? ["--services"] : (string[])[]];

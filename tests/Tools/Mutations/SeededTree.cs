@@ -26,7 +26,7 @@ internal sealed class SeededTree(string repository, string root)
     [
         "Directory.Build.props", "Directory.Build.targets", "Directory.Packages.props", "global.json",
         "docs/internals/WIRE.md",
-        "tests/Suites/AssemblyInfo.cs",
+        "tests/Suites/AssemblyInfo.cs", "tests/Suites/SuiteProgram.cs",
     ];
 
     /// <summary>Where the programs of the seeded build are.</summary>

@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Ccr.TestRunner;
 
-/// <summary>Runs jobs with VSTest. Each leaves NAME.log, NAME.trx, NAME.costs and NAME.needs in the results.</summary>
+/// <summary>Runs jobs. Each leaves NAME.log, NAME.xml, NAME.costs and NAME.needs in the results.</summary>
 internal sealed class JobProcess(Checkout checkout, string results, int seed, bool hasPrecompiled)
 {
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(60);
@@ -19,7 +19,7 @@ internal sealed class JobProcess(Checkout checkout, string results, int seed, bo
     public async Task<JobResult> RunAsync(Job job)
     {
         string files = Path.Combine(results, job.Name);
-        Array.ForEach([".trx", ".costs", ".needs"], ending => File.Delete(files + ending));
+        Array.ForEach([".xml", ".costs", ".needs"], ending => File.Delete(files + ending));
 
         // A pipe would reach the programs under test. That changes their checkpoints, and daemons keep it open.
         ProcessStartInfo start = new(
@@ -28,9 +28,9 @@ internal sealed class JobProcess(Checkout checkout, string results, int seed, bo
                 "-c", "exec \"$@\" >\"$0\" 2>&1 </dev/null", files + ".log",
                 .. OperatingSystem.IsLinux() ? DefaultSignals : [],
                 .. job.First.Platform is { } platform ? [checkout.PathOf(platform.Script)] : Array.Empty<string>(),
-                "dotnet", "vstest", checkout.AssemblyOf(job.First.Suite, BuildOf(job.First)),
-                $"--TestCaseFilter:{string.Join('|', job.Classes.Select(row => $"({row.Class.Filter})"))}",
-                $"--logger:trx;LogFileName={job.Name}.trx", $"--ResultsDirectory:{results}",
+                "dotnet", checkout.AssemblyOf(job.First.Suite, BuildOf(job.First)), "-noColor", "-noAutoReporters",
+                "-filterVSTest", string.Join('|', job.Classes.Select(row => $"({row.Class.Filter})")),
+                "-result-xml", files + ".xml",
             ]);
         SetEnvironment(start.Environment, job, files);
         using ServerDirectory servers = new();
@@ -38,7 +38,8 @@ internal sealed class JobProcess(Checkout checkout, string results, int seed, bo
         Stopwatch watch = Stopwatch.StartNew();
         using Process process = Process.Start(start)!;
         Task exited = process.WaitForExitAsync();
-        if (await Task.WhenAny(exited, new TaskCompletionSource().Task.WaitAsync(Limit)) != exited)
+        await exited.WaitAsync(Limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!exited.IsCompleted)
         {
             process.Kill(entireProcessTree: true);
             await exited;
@@ -56,7 +57,6 @@ internal sealed class JobProcess(Checkout checkout, string results, int seed, bo
         variables["CCR_TEST_COSTS"] = files + ".costs";
         variables["CCR_TEST_NEEDS"] = files + ".needs";
         variables["CCR_EVIDENCE"] = Path.Combine(results, "evidence", job.Name);
-        variables["VSTEST_TESTHOST_SHUTDOWN_TIMEOUT"] = "20000"; // time to stop the servers
 
         // Most processes of the tests live for seconds, so the runtime spends less on compiling.
         variables["DOTNET_EnableWriteXorExecute"] = "0";

@@ -31,12 +31,12 @@ internal sealed class JobResult(Job job, TimeSpan elapsed)
 
     /// <param name="job">The job.</param>
     /// <param name="files">The path of its files, without their endings.</param>
-    /// <param name="exitCode">That of VSTest.</param>
+    /// <param name="exitCode">That of its process.</param>
     /// <param name="elapsed">Its duration.</param>
     public static JobResult Read(Job job, string files, int exitCode, TimeSpan elapsed)
     {
         JobResult result = new(job, elapsed) { Needs = LinesOf(files + ".needs") };
-        ILookup<string, bool> outcomes = result.ReadOutcomes(files + ".trx");
+        ILookup<string, bool> outcomes = result.ReadOutcomes(files + ".xml");
         ILookup<string, double[]> costs = LinesOf(files + ".costs").Select(line => line.Split('\t')).ToLookup(
             line => $"{line[0]}.{line[1]}",
             line => Array.ConvertAll(line[2..], number => double.Parse(number, CultureInfo.InvariantCulture)));
@@ -46,7 +46,7 @@ internal sealed class JobResult(Job job, TimeSpan elapsed)
         if (isBroken || missing.Length > 0)
         {
             result.Failures.Add(
-                $"{job.Name}: VSTest ended with code {exitCode}. {missing.Length} tests did not run"
+                $"{job.Name}: the process ended with code {exitCode}. {missing.Length} tests did not run"
                 + (missing.Length > 0 ? $", among them {missing[0]}." : "."));
         }
 
@@ -64,12 +64,12 @@ internal sealed class JobResult(Job job, TimeSpan elapsed)
     private static string[] LinesOf(string file) => File.Exists(file) ? File.ReadAllLines(file) : [];
 
     private static string TextOf(XElement test, string name) =>
-        test.Descendants().FirstOrDefault(element => element.Name.LocalName == name)?.Value ?? "";
+        test.Descendants(name).FirstOrDefault()?.Value ?? "";
 
     private static string Describe(string name, XElement test)
     {
-        IEnumerable<string> message = TextOf(test, "Message").Split('\n').Take(4);
-        IEnumerable<string> place = TextOf(test, "StackTrace").Split('\n')
+        IEnumerable<string> message = TextOf(test, "message").Split('\n').Take(4);
+        IEnumerable<string> place = TextOf(test, "stack-trace").Split('\n')
             .Where(line => line.Contains("Tests.cs:line", StringComparison.Ordinal)).Take(1)
             .Select(line => line[(line.LastIndexOf("/tests/", StringComparison.Ordinal) + 1)..]);
         return string.Join(
@@ -81,25 +81,24 @@ internal sealed class JobResult(Job job, TimeSpan elapsed)
     private ILookup<string, bool> ReadOutcomes(string file)
     {
         List<(string Method, bool Passed)> outcomes = [];
-        foreach (XElement test in (File.Exists(file) ? XDocument.Load(file).Descendants() : [])
-            .Where(element => element.Name.LocalName == "UnitTestResult"))
+        foreach (XElement test in File.Exists(file) ? XDocument.Load(file).Descendants("test") : [])
         {
-            (string name, string outcome) = (test.Attribute("testName")!.Value, test.Attribute("outcome")!.Value);
-            bool isInapplicable = outcome == "NotExecuted" && TextOf(test, "Message").StartsWith(
+            (string name, string outcome) = (test.Attribute("name")!.Value, test.Attribute("result")!.Value);
+            bool isInapplicable = outcome == "Skip" && TextOf(test, "reason").StartsWith(
                 "needs Linux", StringComparison.Ordinal)
                 && (job.First.Platform is not null || !Platform.IsLinux);
-            outcomes.Add((name.Split('(', '<')[0], outcome == "Passed" || isInapplicable));
-            if (outcome == "Passed")
+            outcomes.Add((name.Split('(', '<')[0], outcome == "Pass" || isInapplicable));
+            if (outcome == "Pass")
             {
                 Passed++;
             }
             else if (isInapplicable)
             {
-                Inapplicable.Add(TextOf(test, "Message"));
+                Inapplicable.Add(TextOf(test, "reason"));
             }
-            else if (outcome == "NotExecuted")
+            else if (outcome == "Skip")
             {
-                Skips.Add(TextOf(test, "Message"));
+                Skips.Add(TextOf(test, "reason"));
             }
             else
             {

@@ -32,14 +32,14 @@ internal sealed record TestClass(string Group, string Name, Tier Tier)
     /// <summary>Identifies the class in tests/costs.tsv.</summary>
     public string Key => $"{Name}\t{Tier.ToString().ToLowerInvariant()}";
 
-    /// <summary>The VSTest filter for its tests.</summary>
+    /// <summary>The filter for its tests, in the syntax of dotnet test.</summary>
     public string Filter => $"FullyQualifiedName~{TypeName}.&" + (UsesConda
         ? "(Category!=Long|Servers=All)&Servers!=MariaDB"
         : $"({string.Join('|', RepeatedTiers.DefaultIfEmpty(Tier).Select(FilterOf))})");
 
     public bool IsIn(string group) => $"{Group}/".StartsWith($"{group}/", StringComparison.Ordinal);
 
-    /// <summary>The filter of the quick tier is also in eng/Test.targets.</summary>
+    /// <summary>The filter of the quick tier is also in tests/Suites/SuiteProgram.cs.</summary>
     private static string FilterOf(Tier tier) => tier switch
     {
         Tier.Quick => "Category!=Integration&Category!=Long",

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
-using Xunit.Abstractions;
-using Xunit.Sdk;
+using Xunit.v3;
 
 namespace Ccr.TestSupport;
 
@@ -9,7 +8,7 @@ namespace Ccr.TestSupport;
 /// Writes a line for each test to the file that CCR_TEST_COSTS names: its class, its method, its seconds and its CPU
 /// seconds. The CPU time includes the programs and servers that the test uses. A fixture counts for its first test.
 /// </summary>
-internal sealed class CostRecorder(IMessageSink inner) : LongLivedMarshalByRefObject, IMessageSink
+public sealed class CostRecorder : INotifyTestMethodLifecycle
 {
     /// <summary>A sample reads many files. So a shorter test leaves its CPU time to the next one.</summary>
     private static readonly TimeSpan ShortestSampled = TimeSpan.FromMilliseconds(20);
@@ -21,27 +20,37 @@ internal sealed class CostRecorder(IMessageSink inner) : LongLivedMarshalByRefOb
     private readonly TreeCpuTime _cpu = new();
     private double _cpuSeconds;
 
-    /// <inheritdoc/>
-    public bool OnMessage(IMessageSinkMessage message)
+    /// <summary>xunit creates one for the whole run.</summary>
+    public CostRecorder()
     {
-        if (_file is not null && message is ITestAssemblyStarting)
+        if (_file is not null)
         {
             Environment.SetEnvironmentVariable("CCR_TEST_COSTS", null); // some tests run tests
             _cpuSeconds = _cpu.Sample();
             _ = SampleAsync();
         }
-        else if (_file is not null && message is ITestMethodFinished test)
+    }
+
+    /// <inheritdoc/>
+    public void OnTestMethodStarting(IXunitTestMethod testMethod)
+    {
+    }
+
+    /// <inheritdoc/>
+    public void OnTestMethodFinished(IXunitTestMethod testMethod)
+    {
+        if (_file is null)
         {
-            (TimeSpan elapsed, double before) = (_watch.Elapsed, _cpuSeconds);
-            _cpuSeconds = elapsed < ShortestSampled ? before : _cpu.Sample();
-            File.AppendAllText(_file, string.Create(
-                CultureInfo.InvariantCulture,
-                $"{test.TestClass.Class.Name}\t{test.TestMethod.Method.Name}\t{elapsed.TotalSeconds:0.000}\t"
-                + $"{_cpuSeconds - before:0.00}\n"));
-            _watch.Restart();
+            return;
         }
 
-        return inner.OnMessage(message);
+        (TimeSpan elapsed, double before) = (_watch.Elapsed, _cpuSeconds);
+        _cpuSeconds = elapsed < ShortestSampled ? before : _cpu.Sample();
+        File.AppendAllText(_file, string.Create(
+            CultureInfo.InvariantCulture,
+            $"{testMethod.TestClass.TestClassName}\t{testMethod.MethodName}\t{elapsed.TotalSeconds:0.000}\t"
+            + $"{_cpuSeconds - before:0.00}\n"));
+        _watch.Restart();
     }
 
     /// <summary>Runs until the process ends.</summary>

@@ -17,6 +17,9 @@ public static class Prerequisites
     /// <summary>Ccr runs its code for Linux: the system is not macOS, and CCR_TEST_PORTABLE is not set.</summary>
     public const string Linux = "Linux";
 
+    /// <summary>The same, or the system is Windows.</summary>
+    public const string LinuxOrWindows = "LinuxOrWindows";
+
     private const string None = "-";
 
     private static readonly string[] Homebrew = ["/opt/homebrew", "/usr/local"];
@@ -37,7 +40,9 @@ public static class Prerequisites
         {
             switch (name)
             {
-                case Linux or Root or Checkpoints when !IsLinux:
+                case LinuxOrWindows when IsLinux || OperatingSystem.IsWindows():
+                    break;
+                case Linux or LinuxOrWindows or Root or Checkpoints when !IsLinux:
                     throw MissingPrerequisiteException.ForLinux();
                 case Root when !Environment.IsPrivilegedProcess:
                     throw new MissingPrerequisiteException("root", "sudo ./ccr test");

@@ -16,7 +16,7 @@ public sealed class FileServerTests : IAsyncLifetime
     private readonly NodeLayout _node = new(Directory.CreateTempSubdirectory("ccr-").FullName);
     private IHost _host = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _node.Prepare();
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
@@ -28,7 +28,7 @@ public sealed class FileServerTests : IAsyncLifetime
         await _host.Services.GetRequiredService<FilesHostedService>().Registered;
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _host.StopAsync();
         _host.Dispose();

@@ -75,9 +75,9 @@ public sealed class HomeSearchTests : IFrameSink, IAsyncLifetime
         // Each look-up has a connection of its own.
     }
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _location.DisposeAsync();
         _folder.Delete(recursive: true);

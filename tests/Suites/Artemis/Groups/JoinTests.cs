@@ -6,7 +6,7 @@ namespace Ccr.Artemis.Groups;
 
 /// <summary>A command joins a group on its own machine: with ccrctl itself, as a user without any capability.</summary>
 [Trait("Category", "Long")]
-public sealed class JoinTests : IAsyncLifetime, IDisposable
+public sealed class JoinTests : IAsyncLifetime
 {
     private const string Waits = "until [ -e go ]; do sleep 0.05; done";
 
@@ -90,15 +90,14 @@ public sealed class JoinTests : IAsyncLifetime, IDisposable
         Assert.Contains("No program of the group", await RefusedAsync("true", 1), StringComparison.Ordinal);
     }
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await KillAsync(Task.CompletedTask);
         await Until.TrueAsync(() => _group is { Member: null, Server: null }, "the group has ended");
+        _work.Dispose();
     }
-
-    public void Dispose() => _work.Dispose();
 
     private async Task<Task<int>> RunAsync()
     {

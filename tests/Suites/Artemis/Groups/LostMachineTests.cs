@@ -36,7 +36,7 @@ public sealed class LostMachineTests
             for (int i = 0; i < lost; i++)
             {
                 await HasCommittedAsync(next);
-                await Moment.AfterAsync(random.Next(1, 300));
+                await Task.Delay(random.Next(1, 300));
                 await here.LoseAsync();
                 stepping.LoseFiles();
 

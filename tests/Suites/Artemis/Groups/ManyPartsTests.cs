@@ -6,7 +6,7 @@ namespace Ccr.Artemis.Groups;
 
 /// <summary>A home with two parts that talk to each other, too, and a fourth node as their backup.</summary>
 [Trait("Category", "Long")]
-public sealed class ManyPartsTests : IAsyncLifetime, IDisposable
+public sealed class ManyPartsTests : IAsyncLifetime
 {
     private readonly Work _work = new();
     private readonly Machine _tokyo;
@@ -44,22 +44,22 @@ public sealed class ManyPartsTests : IAsyncLifetime, IDisposable
         Assert.Equal("", await File.ReadAllTextAsync(Path.Combine(_work.Folder, "third")));
     }
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await _osaka.StartAsync(null);
         await _tokyo.StartAsync(_osaka);
         await Task.WhenAll(_nara.StartAsync(_tokyo, also: _osaka), _kobe.StartAsync(_tokyo, also: _osaka));
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         foreach (Machine machine in new[] { _kobe, _nara, _tokyo, _osaka })
         {
             await machine.DisposeAsync();
         }
-    }
 
-    public void Dispose() => _work.Dispose();
+        _work.Dispose();
+    }
 
     private static string[] At(int place, string output) =>
         ["--", "sh", "-c", $"exec python3 {Rounds.Named("far_circle.py")} {place} 3 > {output} 2>&1"];

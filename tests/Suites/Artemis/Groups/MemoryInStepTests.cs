@@ -1,7 +1,6 @@
 using Ccr.Artemis.Groups.Support;
 using Ccr.Artemis.Processes.Support;
 using Ccr.TestSupport;
-using Xunit.Abstractions;
 
 namespace Ccr.Artemis.Groups;
 
@@ -34,7 +33,7 @@ public sealed class MemoryInStepTests(ITestOutputHelper output)
         await sequence.GoesOnAsync(than: 2);
         for (int kill = 1; kill <= kills; kill++)
         {
-            await Moment.AfterAsync(random.Next(1, 200));
+            await Task.Delay(random.Next(1, 200));
             string victim = await KillAsync(sequence, random);
             string step = $"{victim}, {StepOf(sequence.Group)}";
             seen[step] = seen.GetValueOrDefault(step) + 1;
@@ -80,7 +79,7 @@ public sealed class MemoryInStepTests(ITestOutputHelper output)
                 () => sequence.Group.Exists && GroupReport.Read(sequence.Group).Checkpoints.Any(c => c.IsNext),
                 "a checkpoint is committed", limitMs: 60_000);
             await sequence.GoesOnAsync(before + 1);
-            await Moment.AfterAsync(random.Next(50, 300));
+            await Task.Delay(random.Next(50, 300));
             sequence.KillProgram();
             await sequence.RestartAsync();
             await sequence.GoesOnAsync(than: 0);
@@ -113,13 +112,13 @@ public sealed class MemoryInStepTests(ITestOutputHelper output)
         if (drawn < 85)
         {
             sequence.KillServing();
-            await Moment.AfterAsync(random.Next(1, 100)); // it goes on alone, and cannot commit
+            await Task.Delay(random.Next(1, 100)); // it goes on alone, and cannot commit
             sequence.KillProgram();
             return "what serves it";
         }
 
         sequence.KillManager();
-        await Moment.AfterAsync(random.Next(1, 100));
+        await Task.Delay(random.Next(1, 100));
         sequence.KillProgram();
         await sequence.StartManagerAsync();
         return "the manager";

@@ -7,7 +7,7 @@ namespace Ccr.Artemis.Groups;
 /// <summary>'stop --terminate' in a group on two nodes, one of which has had an earlier release.</summary>
 [Collection(nameof(Release))]
 [Trait("Category", "Long")]
-public sealed class MixedReleasePartsTests : IAsyncLifetime, IDisposable
+public sealed class MixedReleasePartsTests : IAsyncLifetime
 {
     private const string Warning = "The part on osaka may still be running";
 
@@ -47,15 +47,14 @@ public sealed class MixedReleasePartsTests : IAsyncLifetime, IDisposable
         Assert.Equal(7, await _part.EndAsync());
     }
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _part.DisposeAsync();
         await _home.DisposeAsync();
+        _work.Dispose();
     }
-
-    public void Dispose() => _work.Dispose();
 
     private async Task StartAsync(string commit, Machine old)
     {

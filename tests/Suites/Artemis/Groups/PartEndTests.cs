@@ -6,7 +6,7 @@ namespace Ccr.Artemis.Groups;
 
 /// <summary>The home sees the end of a part's connection, unless a kill of the part has closed it.</summary>
 [Trait("Category", "Long")]
-public sealed class PartEndTests : IAsyncLifetime, IDisposable
+public sealed class PartEndTests : IAsyncLifetime
 {
     private const int Continue = 18, Stop = 19;
 
@@ -27,7 +27,7 @@ public sealed class PartEndTests : IAsyncLifetime, IDisposable
         Assert.Equal(0, Signals.Send(init, Stop));
         await Until.TrueAsync(() => ProcessStatus.OfLiving(init)!.IsStopped, "process 1 is stopped");
         _osaka.KillProgram();
-        await Moment.AfterAsync(2_000);
+        await Task.Delay(2_000);
         Assert.Equal(0, Signals.Send(init, Continue));
 
         Assert.Equal((137, "connected\n"), (await _tokyo.EndAsync(), _work.Said()));
@@ -44,19 +44,18 @@ public sealed class PartEndTests : IAsyncLifetime, IDisposable
         Assert.NotNull(_osaka.Group.Member);
     }
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await _tokyo.StartAsync(null);
         await _osaka.StartAsync(_tokyo);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _osaka.DisposeAsync();
         await _tokyo.DisposeAsync();
+        _work.Dispose();
     }
-
-    public void Dispose() => _work.Dispose();
 
     /// <summary>The home calls from the start, so the part's kernel refuses it before the program runs.</summary>
     private async Task StartAsync(string part)

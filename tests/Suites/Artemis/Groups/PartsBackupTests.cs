@@ -6,7 +6,7 @@ namespace Ccr.Artemis.Groups;
 
 /// <summary>A group on two nodes whose backup is a third: that keeps both parts, and can run both.</summary>
 [Trait("Category", "Long")]
-public sealed class PartsBackupTests : IAsyncLifetime, IDisposable
+public sealed class PartsBackupTests : IAsyncLifetime
 {
     private readonly Work _work = new();
     private readonly Machine _tokyo;
@@ -95,21 +95,20 @@ public sealed class PartsBackupTests : IAsyncLifetime, IDisposable
         await HoldsAsync(() => _osaka.Group.AnyMember is null, "nothing runs without the part");
     }
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await _osaka.StartAsync(null);
         await _tokyo.StartAsync(_osaka);
         await _nara.StartAsync(_tokyo, also: _osaka);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _nara.DisposeAsync();
         await _tokyo.DisposeAsync();
         await _osaka.DisposeAsync();
+        _work.Dispose();
     }
-
-    public void Dispose() => _work.Dispose();
 
     private Task RunAsync(params string[] words)
     {

@@ -6,7 +6,7 @@ namespace Ccr.Artemis.Groups;
 
 /// <summary>A group on two nodes, whose programs talk to each other: they go back together, or not at all.</summary>
 [Trait("Category", "Long")]
-public sealed class PartsTests : IAsyncLifetime, IDisposable
+public sealed class PartsTests : IAsyncLifetime
 {
     private const int Seed = 11;
 
@@ -29,7 +29,7 @@ public sealed class PartsTests : IAsyncLifetime, IDisposable
         for (int blow = 0; blow < Math.Max(blows.Length, Rounds.Kills); blow++)
         {
             await Rounds.GoOnAsync(_work);
-            await Moment.AfterAsync(random.Next(200));
+            await Task.Delay(random.Next(200));
             await blows[blow % blows.Length]();
             long last = _osaka.Newest;
             await HoldsAsync(() => _osaka.Newest > last + 1, $"new cuts after blow {blow}");
@@ -109,20 +109,16 @@ public sealed class PartsTests : IAsyncLifetime, IDisposable
         Assert.Equal(143, await _osaka.EndAsync());
     }
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await _tokyo.StartAsync(null);
         await _osaka.StartAsync(_tokyo);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _osaka.DisposeAsync();
         await _tokyo.DisposeAsync();
-    }
-
-    public void Dispose()
-    {
         _link.Dispose();
         _work.Dispose();
     }

@@ -35,13 +35,13 @@ public sealed class ReleaseTests : IAsyncLifetime
         await EndsWellAsync();
     }
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _stepping = await Stepping.PrepareAsync();
         (_here, _backup) = (new("m0", _stepping.Work.Folder), new("m1", _stepping.Work.Folder));
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _backup.DisposeAsync();
         await _here.DisposeAsync();

@@ -24,7 +24,7 @@ public sealed class RoundsTests
         {
             for (int cut = 0; cut < 3; cut++)
             {
-                await Moment.AfterAsync(random.Next(50));
+                await Task.Delay(random.Next(50));
                 await program.TakeAsync();
             }
 
@@ -58,7 +58,7 @@ public sealed class RoundsTests
     /// <summary>Whatever becomes of it: the kill may come before, meanwhile, or after.</summary>
     private static async Task CutSoonAsync(Jacketed program, int afterMs)
     {
-        await Moment.AfterAsync(afterMs);
+        await Task.Delay(afterMs);
         await program.CheckpointAsync();
     }
 }

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using Ccr.Artemis.Processes.Support;
 using Ccr.Client;
 using Ccr.TestSupport;
-using Xunit.Abstractions;
 
 namespace Ccr.Artemis.Processes;
 
@@ -53,7 +52,7 @@ public sealed class CProgramTests(ITestOutputHelper output)
         {
             for (int checkpoint = 0; checkpoint < 4; checkpoint++)
             {
-                await Moment.AfterAsync((int)(work.TookMs * 0.05));
+                await Task.Delay((int)(work.TookMs * 0.05));
                 await program.TakeAsync();
             }
 

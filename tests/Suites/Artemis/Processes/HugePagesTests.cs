@@ -1,7 +1,6 @@
 using System.Globalization;
 using Ccr.Artemis.Processes.Support;
 using Ccr.TestSupport;
-using Xunit.Abstractions;
 
 namespace Ccr.Artemis.Processes;
 

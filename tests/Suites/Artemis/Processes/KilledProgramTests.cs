@@ -1,7 +1,6 @@
 using Ccr.Artemis.Processes.Support;
 using Ccr.Client;
 using Ccr.TestSupport;
-using Xunit.Abstractions;
 
 namespace Ccr.Artemis.Processes;
 

@@ -3,7 +3,6 @@ using Ccr.Artemis.Processes.Support;
 using Ccr.Client;
 using Ccr.Protocol.Names;
 using Ccr.TestSupport;
-using Xunit.Abstractions;
 
 namespace Ccr.Artemis.Processes;
 

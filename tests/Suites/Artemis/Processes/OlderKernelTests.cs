@@ -1,5 +1,4 @@
 using Ccr.Artemis.Processes.Support;
-using Xunit.Abstractions;
 
 namespace Ccr.Artemis.Processes;
 

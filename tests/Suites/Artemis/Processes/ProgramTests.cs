@@ -86,9 +86,9 @@ public sealed class ProgramTests
             (work, times) => Prepare("sqlite3 on disk, delete", work, times),
             async (program, work) =>
             {
-                await Moment.AfterAsync((int)(work.TookMs * 0.25));
+                await Task.Delay((int)(work.TookMs * 0.25));
                 await program.TakeAsync();
-                await Moment.AfterAsync((int)(work.TookMs * 0.35));
+                await Task.Delay((int)(work.TookMs * 0.35));
                 await program.KillAsync();
                 goesOn = await WithoutFilesAsync(program);
             },
@@ -123,9 +123,9 @@ public sealed class ProgramTests
         (work, times) => Prepare("perl", work, times),
         async (program, _) =>
         {
-            await Moment.AfterAsync(200);
+            await Task.Delay(200);
             await program.TakeAsync();
-            await Moment.AfterAsync(200);
+            await Task.Delay(200);
             await program.TakeAsync();
             await program.KillAsync();
             string newest = Directory.GetFiles(program.Folder.Segments).Max()!;

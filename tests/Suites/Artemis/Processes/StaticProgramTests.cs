@@ -1,6 +1,5 @@
 using Ccr.Artemis.Processes.Support;
 using Ccr.TestSupport;
-using Xunit.Abstractions;
 
 namespace Ccr.Artemis.Processes;
 

@@ -27,19 +27,19 @@ public sealed class StressTests
         Random random = TestSeed.Random(seed);
         await Trial.RunAsync((work, times) => ProgramTests.Prepare(name, work, times), async (program, _) =>
         {
-            await Moment.AfterAsync(random.Next(20, 150));
+            await Task.Delay(random.Next(20, 150));
             (int Threads, string Descriptors) before = await ProgramTests.TakeAsync(program);
             checkpoints++;
             for (int kill = 0; kill < kills; kill++)
             {
                 for (int more = random.Next(3); more > 0; more--)
                 {
-                    await Moment.AfterAsync(random.Next(1, 40));
+                    await Task.Delay(random.Next(1, 40));
                     before = await ProgramTests.TakeAsync(program);
                     checkpoints++;
                 }
 
-                await Moment.AfterAsync(random.Next(1, 60));
+                await Task.Delay(random.Next(1, 60));
                 await program.KillAsync();
                 killed++;
                 await program.RestartAsync();

@@ -21,7 +21,7 @@ public abstract class ConsumerShop(SharedBroker shared) : Shop, IAsyncLifetime
 
     protected IConnection Connection { get; private set; } = null!;
 
-    async Task IAsyncLifetime.InitializeAsync()
+    async ValueTask IAsyncLifetime.InitializeAsync()
     {
         Broker = await shared.GetAsync();
         await Queues.CreateAsync(Broker.Address, Queue);
@@ -29,7 +29,7 @@ public abstract class ConsumerShop(SharedBroker shared) : Shop, IAsyncLifetime
         await InitializeAsync();
     }
 
-    async Task IAsyncLifetime.DisposeAsync()
+    async ValueTask IAsyncDisposable.DisposeAsync()
     {
         await Task.WhenAll(_consumers.Select(one => one.StopAsync(new CancellationToken(canceled: true))));
         await Connection.DisposeAsync();

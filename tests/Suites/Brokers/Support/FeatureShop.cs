@@ -165,7 +165,7 @@ public static class Work
     [CcrTransaction(IsolationLevel = IsolationLevel.Serializable)]
     public static async Task HandleAsync(Configured configured, FeatureShop shop)
     {
-        await Until.PassedAsync(TimeSpan.FromSeconds(configured.Id));
+        await Task.Delay(TimeSpan.FromSeconds(configured.Id));
         shop.Calls.Enqueue(await (await shop.Ccr.OpenAsync("orders")).QuerySingleAsync<string>(
             "SHOW transaction_isolation"));
     }

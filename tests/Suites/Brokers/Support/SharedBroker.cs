@@ -10,9 +10,9 @@ public sealed class SharedBroker : IAsyncLifetime
     public Task<RabbitMqBroker> GetAsync() =>
         _broker ??= RabbitMqBroker.StartNewAsync($"max_message_size = {MessageMax}");
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_broker is { IsCompletedSuccessfully: true })
         {

@@ -36,7 +36,7 @@ public abstract class Shop : IAsyncLifetime
 
     protected string Orders => $"Host=127.0.0.1;Port={Server.Port};Username=ccr;Database=orders";
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         Server = await PostgreSqlCluster.StartNewAsync();
         foreach (string database in (string[])["orders", "stock"])
@@ -57,7 +57,7 @@ public abstract class Shop : IAsyncLifetime
         await StartAsync();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await Application.StopAsync();
         await Application.DisposeAsync();

@@ -57,7 +57,7 @@ internal sealed class OriginalMachine : IDisposable
 
     /// <summary>Starts ccrctl or ccr-node in the namespaces, in the archive's directory.</summary>
     internal ServiceProcess Start(string program, params string[] arguments) =>
-        Run([Environment.ProcessPath!, $"/var/tmp/programs/{program}.dll", .. arguments]);
+        Run([ThisBuild.Dotnet, $"/var/tmp/programs/{program}.dll", .. arguments]);
 
     /// <summary>The same for any command.</summary>
     internal ServiceProcess Run(string[] command) => Launch(

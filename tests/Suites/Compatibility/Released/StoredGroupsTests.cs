@@ -123,7 +123,7 @@ public sealed class StoredGroupsTests
     private static ServiceProcess Start(OriginalMachine machine, params string[] arguments) => machine.Run(
     [
         "unshare", "--pid", "--kill-child", "--mount-proc", "sh", "-c", "\"$@\"; exit $?", "sh",
-        Environment.ProcessPath!, "/var/tmp/programs/ccrctl.dll", .. arguments,
+        ThisBuild.Dotnet, "/var/tmp/programs/ccrctl.dll", .. arguments,
     ]);
 
     /// <summary>Starts the node and the witness, and resumes the group. The other node stays down.</summary>

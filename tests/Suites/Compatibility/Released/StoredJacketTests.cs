@@ -38,7 +38,7 @@ public sealed class StoredJacketTests
         ServiceProcess restart = machine.Run(
         [
             "unshare", "--pid", "--kill-child", "--mount-proc", "sh", "-c", "\"$@\" </dev/null; exit $?", "sh",
-            Environment.ProcessPath!, "/var/tmp/programs/ccrctl.dll", "artemis", "restart", Group, "--dir", "groups",
+            ThisBuild.Dotnet, "/var/tmp/programs/ccrctl.dll", "artemis", "restart", Group, "--dir", "groups",
             "--every", "200ms",
         ]);
 

@@ -24,7 +24,7 @@ public sealed class StoredNotesTests : IAsyncLifetime
     private IConnection _link = null!;
     private IChannel _channel = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _broker = await RabbitMqBroker.StartNewAsync();
         _link = await new ConnectionFactory { Uri = _broker.Address }.CreateConnectionAsync();
@@ -37,7 +37,7 @@ public sealed class StoredNotesTests : IAsyncLifetime
         }
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _channel.DisposeAsync();
         await _link.DisposeAsync();
@@ -133,7 +133,7 @@ public sealed class StoredNotesTests : IAsyncLifetime
             await using RabbitMqConsumer consumer = new(ccr, new(_broker.Address, Queue), (_, cancel) =>
             {
                 orders.Shut();
-                return new TaskCompletionSource().Task.WaitAsync(cancel);
+                return Task.Delay(Timeout.Infinite, cancel);
             });
             await consumer.StartAsync(CancellationToken.None);
             await Until.TrueAsync(

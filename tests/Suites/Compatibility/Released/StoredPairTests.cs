@@ -137,7 +137,7 @@ public sealed class StoredPairTests
     private static ServiceProcess Resume(OriginalMachine machine, string node) => machine.Run(
     [
         "unshare", "--pid", "--kill-child", "--mount-proc", "sh", "-c", "\"$@\"; exit $?", "sh",
-        Environment.ProcessPath!, "/var/tmp/programs/ccrctl.dll", "--data", node, "artemis", "restart", Group,
+        ThisBuild.Dotnet, "/var/tmp/programs/ccrctl.dll", "--data", node, "artemis", "restart", Group,
         "--dir", $"{node}-groups", "--every", "200ms", "--alone-after", "1s",
     ]);
 }

@@ -46,7 +46,7 @@ public sealed class StoredSidecarTests : IDisposable
     }
 
     private TestCommand Sidecar(params string[] arguments) =>
-        new([Environment.ProcessPath!, Path.Combine(AppContext.BaseDirectory, "ccr-sidecar.dll"), .. arguments])
+        new([ThisBuild.Dotnet, Path.Combine(AppContext.BaseDirectory, "ccr-sidecar.dll"), .. arguments])
         {
             Environment = { ["CCR_SOCKET"] = Socket, ["HOME"] = _scratch.FullName, ["TMPDIR"] = _scratch.FullName },
         };

@@ -90,7 +90,7 @@ public sealed class StoredSlotsTests : IDisposable
 
     private async Task<List<string>> ReadAsync(string database, string query)
     {
-        await Until.PassedAsync(TimeSpan.FromMilliseconds(50)); // each query opens a connection
+        await Task.Delay(TimeSpan.FromMilliseconds(50)); // each query opens a connection
         string text = $"{TextOf(database)};Pooling=false";
         await using DbDataSource source = _postgres is null ? new MySqlDataSource(text) : NpgsqlDataSource.Create(text);
         await using DbCommand command = source.CreateCommand(query);

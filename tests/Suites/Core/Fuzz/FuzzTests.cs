@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using Ccr.Fuzz.Fuzzing;
-using Xunit.Abstractions;
 
 namespace Ccr.Fuzz;
 

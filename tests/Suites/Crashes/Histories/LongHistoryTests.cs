@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Globalization;
 using Ccr.Histories.Generation;
 using Ccr.Histories.ListAppend;
-using Xunit.Abstractions;
 
 namespace Ccr.Histories.Tests;
 

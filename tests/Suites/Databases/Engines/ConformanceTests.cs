@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using Ccr.DatabaseConformance;
 using Ccr.Engines.Tests.StandIn;
-using Xunit.Abstractions;
 
 namespace Ccr.Engines.Tests;
 

@@ -162,7 +162,7 @@ public sealed class DecidingTests(DecidingTests.Partner partner)
         await InScopeAsync(() => SellAsync(1, "orders", "stock"));
 
         Server.Catalog["delayed_durability"] = 2;
-        await Until.PassedAsync(TimeSpan.FromSeconds(31));
+        await Task.Delay(TimeSpan.FromSeconds(31));
 
         await Assert.ThrowsAsync<CcrRefusedException>(() => InScopeAsync(() => SellAsync(2, "orders", "stock")));
     }
@@ -227,8 +227,8 @@ public sealed class DecidingTests(DecidingTests.Partner partner)
     {
         public PostgreSqlCluster Cluster { get; private set; } = null!;
 
-        public async Task InitializeAsync() => Cluster = await PostgreSqlCluster.StartNewAsync();
+        public async ValueTask InitializeAsync() => Cluster = await PostgreSqlCluster.StartNewAsync();
 
-        public async Task DisposeAsync() => await Cluster.DisposeAsync();
+        public async ValueTask DisposeAsync() => await Cluster.DisposeAsync();
     }
 }

@@ -16,15 +16,15 @@ public abstract class SqlServerTestBase : IAsyncLifetime
 
     protected (string Orders, string Billing) Stored => (Server.Keys("orders.sales"), Server.Keys("billing.sales"));
 
-    public virtual Task InitializeAsync()
+    public virtual ValueTask InitializeAsync()
     {
         Server.Tables["orders.sales"] = new Table("id");
         Server.Tables["billing.sales"] = new Table("id");
         Server.Tables["home.sales"] = new Table("id");
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
-    public virtual async Task DisposeAsync()
+    public virtual async ValueTask DisposeAsync()
     {
         await (Runtime?.DisposeAsync() ?? ValueTask.CompletedTask);
         Server.Dispose();

@@ -14,7 +14,7 @@ public sealed class DecidingTests(Clusters clusters) : IClassFixture<Clusters>, 
     private Owner _owner = null!;
     private ulong _decider;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _node = await TestNode.StartNewAsync();
         await _node.RegisterAsync("tokyo.orders", clusters.Cluster, "orders");
@@ -24,7 +24,7 @@ public sealed class DecidingTests(Clusters clusters) : IClassFixture<Clusters>, 
         _decider = await DecisionTable.OpenAsync(connection, "tokyo.orders");
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _owner.DisposeAsync();
         await _node.DisposeAsync();

@@ -3,7 +3,6 @@ using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
 using MySqlConnector;
-using Xunit.Abstractions;
 
 namespace Ccr.Resources.Databases.Tests;
 

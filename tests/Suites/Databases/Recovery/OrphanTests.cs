@@ -13,7 +13,7 @@ public sealed class OrphanTests(Clusters clusters) : IAsyncLifetime
     private TestNode _node = null!;
     private Owner _owner = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _node = await TestNode.StartNewAsync();
         await _node.RegisterAsync("tokyo.orders", clusters.Cluster, "orders");
@@ -21,7 +21,7 @@ public sealed class OrphanTests(Clusters clusters) : IAsyncLifetime
         _owner = await Owner.ConnectAsync(_node);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _owner.DisposeAsync();
         await _node.DisposeAsync();

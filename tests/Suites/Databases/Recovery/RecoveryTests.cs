@@ -12,7 +12,7 @@ public sealed class RecoveryTests(Clusters clusters) : IAsyncLifetime
     private TestNode _node = null!;
     private Owner _owner = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _node = await TestNode.StartNewAsync();
         await _node.RegisterAsync("tokyo.orders", clusters.Cluster, "orders");
@@ -20,7 +20,7 @@ public sealed class RecoveryTests(Clusters clusters) : IAsyncLifetime
         _owner = await Owner.ConnectAsync(_node);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _owner.DisposeAsync();
         await _node.DisposeAsync();

@@ -11,9 +11,9 @@ public sealed class RegistrationTests(Clusters clusters) : IAsyncLifetime
 {
     private TestNode _node = null!;
 
-    public async Task InitializeAsync() => _node = await TestNode.StartNewAsync();
+    public async ValueTask InitializeAsync() => _node = await TestNode.StartNewAsync();
 
-    public async Task DisposeAsync() => await _node.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _node.DisposeAsync();
 
     [Fact]
     public async Task ARegistrationLastsAndItsFileIsForItsUserAlone()

@@ -21,14 +21,14 @@ public sealed class WorkerTests : IAsyncLifetime
     private RecoveryWorker _worker = null!;
     private Task _running = Task.CompletedTask;
 
-    public Task InitializeAsync()
+    public ValueTask InitializeAsync()
     {
         _registry = DatabaseRegistry.Open(Path.Combine(_folder, "databases.json"));
         _worker = Worker(new QuickTime());
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
         await _running;

@@ -17,14 +17,14 @@ public sealed class RecoveryTests : IAsyncLifetime
     private PostgreSqlCluster _stock = null!;
     private RealNode _node = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _orders = await PostgreSqlCluster.StartNewAsync();
         _stock = await PostgreSqlCluster.StartNewAsync();
         _node = await RealNode.StartAsync(_orders, _stock);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _node.DisposeAsync();
         await _orders.DisposeAsync();

@@ -11,14 +11,14 @@ public sealed class MariaDbFixture : IAsyncLifetime
 
     public MariaDbInstance Server { get; private set; } = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         Server = await MariaDbInstance.StartNewAsync();
         await Server.ExecuteAsync("CREATE TABLE t (id INT PRIMARY KEY, v INT NOT NULL) ENGINE=InnoDB");
         await Server.ExecuteAsync($"INSERT INTO t VALUES ({string.Join(", 0), (", Enumerable.Range(1, 100))}, 0)");
     }
 
-    public async Task DisposeAsync() => await Server.DisposeAsync();
+    public async ValueTask DisposeAsync() => await Server.DisposeAsync();
 
     public async Task<MySqlConnection> OpenAsync(string more = "", string user = "root")
     {

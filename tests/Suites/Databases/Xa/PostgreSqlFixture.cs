@@ -13,14 +13,14 @@ public sealed class PostgreSqlFixture : IAsyncLifetime
 
     public PostgreSqlCluster Cluster { get; private set; } = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         Cluster = await PostgreSqlCluster.StartNewAsync();
         await Cluster.ExecuteAsync("CREATE TABLE t (id int PRIMARY KEY, v int NOT NULL)");
         await Cluster.ExecuteAsync("INSERT INTO t SELECT i, 0 FROM generate_series(1, 1000) i");
     }
 
-    public async Task DisposeAsync() => await Cluster.DisposeAsync();
+    public async ValueTask DisposeAsync() => await Cluster.DisposeAsync();
 
     public async Task<NpgsqlConnection> OpenAsync(string more = "", string database = "postgres")
     {

@@ -31,7 +31,7 @@ internal sealed class Wire(string folder, int port)
         }
 
         // The server's side stays open, so that its writes succeed.
-        await new TaskCompletionSource().Task.WaitAsync(Stopping);
+        await Task.Delay(Timeout.Infinite, Stopping);
     }
 
     protected override async Task SendAsync(Connection connection, bool isRequest, Memory<byte> data)

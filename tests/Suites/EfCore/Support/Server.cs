@@ -9,7 +9,7 @@ public sealed class Server : IAsyncLifetime
 
     public PostgreSqlCluster Cluster { get; private set; } = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         ThreadPool.SetMinThreads(16, 16); // the end of a scope blocks its thread
         Environment.SetEnvironmentVariable("XDG_DATA_HOME", _home.FullName);
@@ -25,7 +25,7 @@ public sealed class Server : IAsyncLifetime
         Environment.SetEnvironmentVariable("SHOP_TEST_SERVER", At("postgres"));
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await Cluster.DisposeAsync();
         _home.Delete(recursive: true);

@@ -4,7 +4,6 @@ using Ccr.Databases.Testing;
 using Dapper;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
-using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 

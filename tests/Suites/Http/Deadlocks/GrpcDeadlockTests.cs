@@ -9,19 +9,19 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
-using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 
 /// <summary>Deadlocks across a gRPC service. The calls and the managers' links use TLS.</summary>
 [Trait("Category", "Long")]
-public sealed class GrpcDeadlockTests(World world, ITestOutputHelper output) : CycleTest(world, output), IDisposable
+public sealed class GrpcDeadlockTests(World world, ITestOutputHelper output) : CycleTest(world, output)
 {
     private readonly DirectoryInfo _secret = Directory.CreateTempSubdirectory("ccr-deadlocks-");
     private readonly X509Certificate2 _certificate = MakeCertificate();
 
-    public void Dispose()
+    public override async ValueTask DisposeAsync()
     {
+        await base.DisposeAsync();
         _certificate.Dispose();
         _secret.Delete(recursive: true);
     }

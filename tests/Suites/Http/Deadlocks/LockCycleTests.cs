@@ -3,7 +3,6 @@ using Ccr.Databases.Testing;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
-using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 
@@ -80,7 +79,7 @@ public sealed class LockCycleTests(World world, ITestOutputHelper output) : Cycl
     {
         App depot = await DeployAsync("depot"), shop = await DeployAsync("shop", [depot]);
         Step remote = Call(depot, Lock());
-        Step slow = Both(_ => UntilWaitingAsync(shop, 1), _ => Until.PassedAsync(TimeSpan.FromSeconds(6)));
+        Step slow = Both(_ => UntilWaitingAsync(shop, 1), _ => Task.Delay(TimeSpan.FromSeconds(6)));
 
         int[] attempts =
             await CollideAsync((shop[0], remote, slow), (shop[0], Lock(), remote), (shop[0], Insert(), Lock()));

@@ -1,5 +1,4 @@
 using Ccr.Databases.Testing;
-using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 
@@ -41,7 +40,7 @@ public sealed class PoolCycleTests(World world, ITestOutputHelper output) : Cycl
         Step note = _ => Task.FromResult(Interlocked.Increment(ref admitted));
         Step slow = async _ =>
         {
-            await Until.PassedAsync(TimeSpan.FromSeconds(4));
+            await Task.Delay(TimeSpan.FromSeconds(4));
             admittedEarly = Volatile.Read(ref admitted);
         };
 

@@ -1,5 +1,3 @@
-using Xunit.Abstractions;
-
 namespace Ccr.Http.Tests;
 
 /// <summary>The usual deadlocks between a caller and its service (SEM-12). The long tier has other shapes.</summary>

@@ -1,6 +1,5 @@
 using System.Transactions;
 using Dapper;
-using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 
@@ -20,13 +19,14 @@ public sealed class BackgroundRunTests(World world, ITestOutputHelper output) : 
             await hasWritten.Task;
         }
 
-        Exception?[] errors = await Task.WhenAll(commits.Select(commit => Record.ExceptionAsync(() => commit)));
+        Exception?[] errors =
+            await Task.WhenAll(commits.Select(commit => Record.ExceptionAsync(() => commit).AsTask()));
         release.SetResult();
 
         // A failed gRPC call does not carry the message of its handler's exception.
         Assert.All(errors[..^1], error => Assert.Contains($"{nameof(StartTransferAsync)} was not awaited", $"{error}"));
         Assert.NotNull(errors[^1]);
-        Assert.All(await Task.WhenAll(runs.Select(run => Record.ExceptionAsync(() => run))), Assert.NotNull);
+        Assert.All(await Task.WhenAll(runs.Select(run => Record.ExceptionAsync(() => run).AsTask())), Assert.NotNull);
         Assert.Equal("0", await AskAsync(Middle, "SELECT count(*) FROM t"));
     }
 

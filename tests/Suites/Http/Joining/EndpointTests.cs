@@ -12,7 +12,6 @@ using Microsoft.AspNetCore.Mvc.Filters;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 
@@ -177,7 +176,7 @@ public sealed class EndpointTests(World world, ITestOutputHelper output) : Joini
     public async Task The_caller_learns_why_a_context_was_rejected()
     {
         CcrException error = await Assert.ThrowsAnyAsync<CcrException>(() => Caller.RunAsync(
-            _ => Record.ExceptionAsync(() => PostAsync(() => Ways.All["a context without UseCcr"](1)))));
+            _ => Record.ExceptionAsync(() => PostAsync(() => Ways.All["a context without UseCcr"](1))).AsTask()));
 
         Assert.Contains("Register the context with UseCcr", error.Message);
     }

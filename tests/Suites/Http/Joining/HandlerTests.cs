@@ -6,7 +6,6 @@ using Ccr.Protocol.Messages;
 using Dapper;
 using MySqlConnector;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 
@@ -54,7 +53,7 @@ public sealed class HandlerTests(World world, ITestOutputHelper output) : Joinin
         await _server.ExecuteAsync("ALTER TABLE t ADD CONSTRAINT positive CHECK (id > 0)", Middle);
 
         CcrException error = await Assert.ThrowsAsync<CcrRolledBackException>(() => Caller.RunAsync(
-            _ => Record.ExceptionAsync(() => PostAsync(() => Ways.All["UseCcr"](-1)))));
+            _ => Record.ExceptionAsync(() => PostAsync(() => Ways.All["UseCcr"](-1))).AsTask()));
 
         Assert.Contains("positive", error.Message);
     }
@@ -63,7 +62,7 @@ public sealed class HandlerTests(World world, ITestOutputHelper output) : Joinin
     public async Task The_error_of_a_handlers_work_names_the_service()
     {
         CcrException error = await Assert.ThrowsAsync<CcrRolledBackException>(() => Caller.RunAsync(
-            _ => Record.ExceptionAsync(() => PostAsync(() => Ccr.RunAsync(FailAsync)))));
+            _ => Record.ExceptionAsync(() => PostAsync(() => Ccr.RunAsync(FailAsync))).AsTask()));
 
         Assert.Contains("RunAsync at the service middle failed: no card", error.Message);
 

@@ -5,7 +5,6 @@ using Ccr.Resources.Xa;
 using Dapper;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
-using Xunit.Abstractions;
 using static System.Data.IsolationLevel;
 
 namespace Ccr.Http.Tests;

@@ -1,5 +1,3 @@
-using Xunit.Abstractions;
-
 namespace Ccr.Http.Tests;
 
 /// <summary>Compares what joins a transaction with table.txt, which explains its cells.</summary>

@@ -15,7 +15,6 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 
@@ -62,7 +61,7 @@ public abstract class JoiningTest(World world, ITestOutputHelper output)
         ["gRPC+Run"] = (work, end) => CalledAsync(CallAsync, () => Ccr.RunAsync(_ => work()), end),
     };
 
-    async Task IAsyncLifetime.InitializeAsync()
+    async ValueTask IAsyncLifetime.InitializeAsync()
     {
         await InitializeAsync();
         WebApplication depot = await StartServiceAsync(map: app =>
@@ -86,12 +85,12 @@ public abstract class JoiningTest(World world, ITestOutputHelper output)
             .EnsureSuccessStatusCode());
     }
 
-    Task IAsyncLifetime.DisposeAsync()
+    async ValueTask IAsyncDisposable.DisposeAsync()
     {
         _sender.Release.SetResult();
         _channel.Dispose();
         Ways.Dispose();
-        return DisposeAsync();
+        await DisposeAsync();
     }
 
     /// <summary>Sends a request whose handler does this work.</summary>

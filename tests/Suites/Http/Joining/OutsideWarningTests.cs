@@ -1,5 +1,4 @@
 using System.Transactions;
-using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 

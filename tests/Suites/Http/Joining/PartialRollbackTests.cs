@@ -1,7 +1,6 @@
 using System.Transactions;
 using Ccr.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore;
-using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 

@@ -9,7 +9,6 @@ using Grpc.Net.Client;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
-using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 

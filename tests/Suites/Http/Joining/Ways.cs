@@ -47,7 +47,7 @@ internal sealed class Ways(CcrRuntime ccr, NpgsqlDataSource driver, string conne
         {
             await OpenAsync(row);
             throw new FormatException();
-        })),
+        })).AsTask(),
         ["a scope, OpenAsync"] = row => InScopeAsync(Required, () => OpenAsync(row)),
         ["a scope, UseCcr"] = row => InScopeAsync(Required, () => SaveAsync(Joined(), row)),
         ["a scope, RunAsync"] = row => InScopeAsync(Required, () => RunAsync(row)),

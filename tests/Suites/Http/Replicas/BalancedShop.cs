@@ -80,7 +80,7 @@ internal sealed class BalancedShop(bool isGrpc, bool isMariaDb) : IAsyncDisposab
                 IReadOnlyList<int> ports = application.Balancer.Ports;
                 await AddReplicaAsync(application, ports[old + 2]);
                 await application.Balancer.RouteAsync(ports[old], isRouted: false);
-                await Until.PassedAsync(TimeSpan.FromSeconds(1));
+                await Task.Delay(TimeSpan.FromSeconds(1));
                 await StopReplicaAsync(ports[old]);
             }
         }
@@ -217,7 +217,7 @@ internal sealed class BalancedShop(bool isGrpc, bool isMariaDb) : IAsyncDisposab
         CcrRuntime ccr = app.Services.GetRequiredService<CcrRuntime>();
         Task AddAsync(int order) => ccr.RunAsync(async cancel =>
         {
-            await Until.PassedAsync(TimeSpan.FromSeconds(IsSlow ? 3 : 0), cancel);
+            await Task.Delay(TimeSpan.FromSeconds(IsSlow ? 3 : 0), cancel);
             await InsertAsync(ccr, order, cancel);
         });
         words.Work = async (word, _) =>

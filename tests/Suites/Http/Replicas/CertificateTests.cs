@@ -6,22 +6,22 @@ using Ccr.Protocol.Names;
 using Ccr.Transport;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Options;
-using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 
 /// <summary>Trust that belongs to an application (SEM-23). Everything listens on the loopback.</summary>
 [Trait("Category", "Integration")]
 public sealed class CertificateTests(World world, ITestOutputHelper output)
-    : ReplicaServiceTest(world, output), IDisposable
+    : ReplicaServiceTest(world, output)
 {
     private const string Authority = "authority", Untrusted = "is not trusted by ca.crt";
 
     private readonly DirectoryInfo _root = Directory.CreateTempSubdirectory("ccr-certificates-");
     private readonly X509Certificate2 _authority = Make(null, Authority);
 
-    public void Dispose()
+    public override async ValueTask DisposeAsync()
     {
+        await base.DisposeAsync();
         _authority.Dispose();
         _root.Delete(recursive: true);
     }

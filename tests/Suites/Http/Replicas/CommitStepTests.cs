@@ -3,7 +3,6 @@ using Ccr.Databases.Testing;
 using Ccr.Protocol.Messages;
 using Dapper;
 using Microsoft.AspNetCore.Builder;
-using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 

@@ -3,7 +3,6 @@ using Ccr.Demo;
 using Ccr.Messaging;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
-using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 

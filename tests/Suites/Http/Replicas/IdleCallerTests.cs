@@ -1,7 +1,6 @@
 using Ccr.Demo;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
-using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 
@@ -25,7 +24,7 @@ public sealed class IdleCallerTests(World world, ITestOutputHelper output) : Rep
         int found = Volatile.Read(ref _requests);
 
         await StopAsync(service);
-        await Until.PassedAsync(TimeSpan.FromSeconds(3));
+        await Task.Delay(TimeSpan.FromSeconds(3));
 
         Assert.InRange(Volatile.Read(ref _requests), 1, found);
         await StartServiceAsync(port);

@@ -4,7 +4,6 @@ using Ccr.Databases.Testing;
 using Ccr.Protocol.Messages;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
-using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 

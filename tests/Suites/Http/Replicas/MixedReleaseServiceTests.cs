@@ -3,7 +3,6 @@ using Ccr.Protocol.Messages;
 using Dapper;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
-using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 

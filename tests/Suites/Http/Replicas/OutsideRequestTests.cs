@@ -11,7 +11,6 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
-using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 
@@ -55,7 +54,7 @@ public sealed class OutsideRequestTests(World world, ITestOutputHelper output) :
             app.MapPost("/cancelled/{row:int}", async (int row, CancellationToken cancel) =>
             {
                 await ChargeAsync(app, depot, row);
-                await new TaskCompletionSource().Task.WaitAsync(cancel);
+                await Task.Delay(Timeout.Infinite, cancel);
             });
             app.MapPost("/unavailable/{row:int}", async (int row) =>
             {

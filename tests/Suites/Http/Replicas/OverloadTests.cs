@@ -12,7 +12,6 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
-using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 
@@ -253,7 +252,7 @@ public sealed class OverloadTests(World world, ITestOutputHelper output) : Repli
         response.EnsureSuccessStatusCode();
     }
 
-    private static Task StallAsync(CancellationToken cancel) => new TaskCompletionSource().Task.WaitAsync(cancel);
+    private static Task StallAsync(CancellationToken cancel) => Task.Delay(Timeout.Infinite, cancel);
 
     private static void Map(WebApplication app)
     {
@@ -304,7 +303,7 @@ public sealed class OverloadTests(World world, ITestOutputHelper output) : Repli
             }
             finally
             {
-                await Until.PassedAsync(TimeSpan.FromSeconds(0.5), CancellationToken.None);
+                await Task.Delay(TimeSpan.FromSeconds(0.5), CancellationToken.None);
             }
         }
     }

@@ -2,7 +2,6 @@ using System.Transactions;
 using Ccr.Databases.Testing;
 using Ccr.Demo;
 using Microsoft.AspNetCore.Builder;
-using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 
@@ -58,7 +57,7 @@ public sealed class RedeploymentTests(World world, ITestOutputHelper output) : R
                 await Until.TrueAsync(
                     async () => await Record.ExceptionAsync(() => plain.GetAsync(new Uri(owner))) is not null,
                     "its port is closed", 60_000);
-                await Until.PassedAsync(TimeSpan.FromMilliseconds(200)); // Ccr's stop follows that of the web server
+                await Task.Delay(TimeSpan.FromMilliseconds(200)); // Ccr's stop follows that of the web server
             }
 
             Assert.Equal(owner, await AddAsync(caller, nginx.Address, row));

@@ -7,7 +7,6 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 
@@ -112,7 +111,7 @@ public sealed class RedirectTests(World world, ITestOutputHelper output) : Repli
             DbConnection database = await ccr.OpenAsync("own", cancel);
             await response.WriteAsync("first", cancel);
             Task rest = database.ExecuteAsync(new CommandDefinition("SELECT pg_sleep(60)", cancellationToken: cancel));
-            await (isErrorCaught ? Record.ExceptionAsync(() => rest) : rest);
+            await (isErrorCaught ? Record.ExceptionAsync(() => rest).AsTask() : rest);
         }
     }
 

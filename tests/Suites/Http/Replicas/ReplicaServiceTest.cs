@@ -8,7 +8,6 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 
@@ -33,9 +32,9 @@ public abstract class ReplicaServiceTest(World world, ITestOutputHelper output) 
 
     private protected LogRecorder Log { get; } = new(LogLevel.Warning);
 
-    public async Task InitializeAsync() => (Shop, Depot) = (await NewDatabaseAsync(), await NewDatabaseAsync());
+    public async ValueTask InitializeAsync() => (Shop, Depot) = (await NewDatabaseAsync(), await NewDatabaseAsync());
 
-    public async Task DisposeAsync()
+    public virtual async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_apps.ToArray().Select(StopAsync));
         foreach (IAsyncDisposable part in _parts)

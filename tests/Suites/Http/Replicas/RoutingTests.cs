@@ -2,7 +2,6 @@ using System.Transactions;
 using Ccr.Demo;
 using Dapper;
 using Microsoft.AspNetCore.Builder;
-using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 
@@ -24,7 +23,7 @@ public sealed class RoutingTests(World world, ITestOutputHelper output) : Replic
         WebApplication shop = await StartCallerAsync(address);
         await SellAsync(shop, address);
         using HttpClient plain = new();
-        await Until.PassedAsync(Unrouted); // the caller links to both, and all leases expire
+        await Task.Delay(Unrouted); // the caller links to both, and all leases expire
         (await plain.GetAsync(new Uri(green))).Dispose(); // a health check
 
         Assert.Equal([blue], await UsedAsync(shop, address));
@@ -33,7 +32,7 @@ public sealed class RoutingTests(World world, ITestOutputHelper output) : Replic
         {
             Assert.Equal(blue, await AddAsync(shop, address, row));
             balancer.Handle = attempt => attempt.PassAsync(new Uri(green));
-            await Until.PassedAsync(Unrouted);
+            await Task.Delay(Unrouted);
             using (new TransactionScope(TransactionScopeOption.Suppress, TransactionScopeAsyncFlowOption.Enabled))
             {
                 Assert.Equal([green], await UsedAsync(shop, address));
@@ -56,7 +55,7 @@ public sealed class RoutingTests(World world, ITestOutputHelper output) : Replic
         await SellAsync(shop, address);
         balancer.Handle = attempt =>
             attempt.Headers.ContainsKey("ccr-discovery") ? attempt.ReplaceAsync(404) : attempt.PassAsync();
-        await Until.PassedAsync(Unrouted);
+        await Task.Delay(Unrouted);
 
         Assert.Equal([blue], await UsedAsync(shop, address));
     }

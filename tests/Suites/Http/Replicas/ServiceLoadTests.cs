@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Ccr.Demo;
-using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 
@@ -69,7 +68,7 @@ public sealed class ServiceLoadTests(ITestOutputHelper output)
         (int before, shop.IsSlow) = (shop.Attempts, true);
         string?[] errors = await Task.WhenAll(Enumerable.Range(0, count).Select(async order =>
         {
-            await Until.PassedAsync(TimeSpan.FromMilliseconds(20 * order));
+            await Task.Delay(TimeSpan.FromMilliseconds(20 * order));
             return await shop.OrderAsync();
         }));
         shop.IsSlow = false;

@@ -2,7 +2,6 @@ using System.Transactions;
 using Ccr.Databases.Testing;
 using Ccr.Demo;
 using Microsoft.AspNetCore.Builder;
-using Xunit.Abstractions;
 
 namespace Ccr.Http.Tests;
 

@@ -29,7 +29,7 @@ public sealed class World : IAsyncLifetime
     /// <summary>A database of osaka.</summary>
     internal XaDatabase Stock { get; private set; } = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _cluster = await PostgreSqlCluster.StartNewAsync();
         foreach (string database in (string[])["orders", "stock"])
@@ -49,7 +49,7 @@ public sealed class World : IAsyncLifetime
         Stock = Database("stock");
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await Orders.Source.DisposeAsync();
         await Stock.Source.DisposeAsync();

@@ -5,16 +5,12 @@ using Ccr.TestSupport;
 namespace Ccr.CcrManager.Tests;
 
 /// <summary>What a dead embedded manager left is finished by a neighbour (SEM-17).</summary>
-public sealed class AdoptionTests : IAsyncLifetime, IAsyncDisposable
+public sealed class AdoptionTests : IAsyncDisposable
 {
     private readonly OneRoot _root = new();
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => _root.DisposeAsync();
-
-    Task IAsyncLifetime.InitializeAsync() => Task.CompletedTask;
-
-    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
 
     [Fact]
     public async Task ANeighbourFinishesWhatWasDecidedAndGivesTheLogUp()

@@ -6,17 +6,13 @@ using Ccr.TestSupport;
 namespace Ccr.CcrManager.Tests;
 
 /// <summary>A disk fails under an embedded manager: nobody is answered, and no process ends (SEM-17).</summary>
-public sealed class EmbeddedFailureTests : IAsyncLifetime, IAsyncDisposable
+public sealed class EmbeddedFailureTests : IAsyncDisposable
 {
     private readonly OneRoot _root = new();
     private volatile bool _diskIsGone;
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => _root.DisposeAsync();
-
-    Task IAsyncLifetime.InitializeAsync() => Task.CompletedTask;
-
-    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
 
     [Fact]
     public async Task ItAnswersNobodyAsksTheHostToStopAndIsAdoptedAfterwards()

@@ -15,7 +15,7 @@ public sealed class HostileLinkTests : IAsyncLifetime
     private ManagerFixture _manager = null!;
     private RawPeer<LinkMessage> _bystander = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _manager = await ManagerFixture.StartAsync("tokyo", options =>
         {
@@ -26,7 +26,7 @@ public sealed class HostileLinkTests : IAsyncLifetime
         _bystander = await UpAsync("kyoto", 99, 1);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _bystander.Say(new Ping(4711));
         while ((await _bystander.UntilAsync<Pong>()).Reference != 4711)

@@ -12,13 +12,13 @@ public sealed class HostileSessionTests : IAsyncLifetime
     private ManagerFixture _manager = null!;
     private RawPeer<SessionMessage> _bystander = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _manager = await ManagerFixture.StartAsync("tokyo", options => options.HelloTimeoutMs = 1_500);
         _bystander = await _manager.SessionAsync(SessionRole.Operator);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         // Whatever the test did, the bystander has noticed nothing.
         _bystander.Say(new AskStatus(1));

@@ -6,16 +6,12 @@ using Microsoft.Extensions.Logging;
 namespace Ccr.CcrManager.Tests;
 
 /// <summary>Which slot an embedded manager takes.</summary>
-public sealed class SlotTests : IAsyncLifetime, IAsyncDisposable
+public sealed class SlotTests : IAsyncDisposable
 {
     private readonly OneRoot _root = new();
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => _root.DisposeAsync();
-
-    Task IAsyncLifetime.InitializeAsync() => Task.CompletedTask;
-
-    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
 
     [Fact]
     public async Task EachTakesTheFirstFreeSlot()

@@ -23,7 +23,7 @@ public sealed class BadCallTests : IAsyncLifetime
     private CcrServerOptions Options =>
         new() { Name = Name, Kind = "test", Incarnation = 1, ManagerSocket = _manager.Layout.ManagerSocket };
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _manager = await ManagerFixture.StartAsync("tokyo");
         _server = CcrServer.Start(Options, _resource);
@@ -32,7 +32,7 @@ public sealed class BadCallTests : IAsyncLifetime
         _other = await _client.TransOpenAsync([Name]);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _client.DisposeAsync();
         await _server.DisposeAsync();

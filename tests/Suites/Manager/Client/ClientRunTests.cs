@@ -16,7 +16,7 @@ public sealed class ClientRunTests : IAsyncLifetime
     private CcrClient _client = null!;
     private int _refusals;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _manager = await ManagerFixture.StartAsync("tokyo");
         string socket = _manager.Layout.ManagerSocket;
@@ -26,7 +26,7 @@ public sealed class ClientRunTests : IAsyncLifetime
         _client = await CcrClient.ConnectAsync(socket);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _client.DisposeAsync();
         await _server.DisposeAsync();

@@ -14,9 +14,9 @@ public sealed class CounterSampleTests : IAsyncLifetime
 
     private ManagerFixture _manager = null!;
 
-    public async Task InitializeAsync() => _manager = await ManagerFixture.StartAsync("tokyo");
+    public async ValueTask InitializeAsync() => _manager = await ManagerFixture.StartAsync("tokyo");
 
-    public async Task DisposeAsync() => await _manager.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _manager.DisposeAsync();
 
     [Fact]
     public async Task Requests_commit_and_a_restart_rejects_those_of_a_lost_branch()

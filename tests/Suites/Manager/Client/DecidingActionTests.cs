@@ -10,7 +10,7 @@ public sealed class DecidingActionTests : IAsyncLifetime
     private CcrClient _client = null!;
     private FakeSession _session = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _manager = Start();
         _client = await CcrClient.ConnectAsync(_manager.Socket, new CcrClientOptions { Time = new FakeTimeProvider() });
@@ -21,7 +21,7 @@ public sealed class DecidingActionTests : IAsyncLifetime
         await ProveAsync(await opening);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _client.DisposeAsync();
         await _manager.DisposeAsync();

@@ -20,7 +20,7 @@ public sealed class EnlistedBelowTests : IAsyncLifetime
     private FakeSession _session = null!;
     private BranchContext _context = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _manager = FakeManager.Make();
         _resource.OnBegin = context =>
@@ -43,7 +43,7 @@ public sealed class EnlistedBelowTests : IAsyncLifetime
         await BeginAsync();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _server.DisposeAsync();
         await _manager.DisposeAsync();

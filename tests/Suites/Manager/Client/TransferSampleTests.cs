@@ -16,7 +16,7 @@ public sealed class TransferSampleTests : IAsyncLifetime
     private ManagerFixture _tokyo = null!;
     private ManagerFixture _osaka = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _osaka = await ManagerFixture.StartAsync("osaka");
         _tokyo = await ManagerFixture.StartAsync("tokyo", options => options.Peers["osaka"] = _osaka.Address);
@@ -37,7 +37,7 @@ public sealed class TransferSampleTests : IAsyncLifetime
         await File.WriteAllTextAsync(Account(_osaka, "a03"), "100\n");
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         foreach (FilesHostedService files in _files)
         {

@@ -106,7 +106,7 @@ internal sealed class CheckedNode(string name) : IAsyncDisposable
             async () =>
             {
                 Skip(skipSeconds);
-                await Until.PassedAsync(TimeSpan.FromMilliseconds(100)); // probes take real time
+                await Task.Delay(TimeSpan.FromMilliseconds(100)); // probes take real time
                 return Array.Exists(all = await ProblemsAsync(), IsWanted);
             },
             () => $"{name} reports {kind} {words}, but has [{string.Join(", ", all.AsEnumerable())}]", Wait.Limit);

@@ -38,7 +38,7 @@ public sealed class PeerPortTests : TwoCheckedNodes
         Osaka.Firewall["Files"].Refuses = true;
         Tokyo.Skip(6);
 
-        await Until.PassedAsync(TimeSpan.FromSeconds(2.5)); // the first probe has failed
+        await Task.Delay(TimeSpan.FromSeconds(2.5)); // the first probe has failed
 
         Assert.Empty(await Tokyo.ProblemsAsync());
     }
@@ -56,7 +56,7 @@ public sealed class PeerPortTests : TwoCheckedNodes
         for (int i = 0; i < 10; i++)
         {
             Tokyo.Skip(6);
-            await Until.PassedAsync(TimeSpan.FromMilliseconds(300));
+            await Task.Delay(TimeSpan.FromMilliseconds(300));
             Assert.Empty(await Tokyo.ProblemsAsync());
         }
 

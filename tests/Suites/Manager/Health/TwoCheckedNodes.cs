@@ -7,9 +7,9 @@ public abstract class TwoCheckedNodes : IAsyncLifetime
 
     private protected CheckedNode Osaka { get; } = new("osaka");
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await Tokyo.DisposeAsync();
         await Osaka.DisposeAsync();

@@ -164,8 +164,8 @@ public sealed class InputTests(InputTests.SharedNode shared) : IClassFixture<Inp
     {
         internal TestNode Node { get; private set; } = null!;
 
-        public async Task InitializeAsync() => Node = await TestNode.StartAsync();
+        public async ValueTask InitializeAsync() => Node = await TestNode.StartAsync();
 
-        public async Task DisposeAsync() => await Node.DisposeAsync();
+        public async ValueTask DisposeAsync() => await Node.DisposeAsync();
     }
 }

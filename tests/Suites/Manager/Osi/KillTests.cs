@@ -26,13 +26,13 @@ public sealed class KillTests : IAsyncLifetime
 
     private IEnumerable<TestNode> Nodes => _managers.Values.Select(one => one.Node);
 
-    public Task InitializeAsync() => Task.WhenAll(Nodes.Select(async node =>
+    public async ValueTask InitializeAsync() => await Task.WhenAll(Nodes.Select(async node =>
     {
         await RestartAsync(node.Manager.Node);
         await node.ServeAsync("ledger", node.Ledger);
     }));
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         foreach (ManagerProcess manager in _managers.Values)
         {

@@ -10,7 +10,7 @@ public sealed class NodeLinkTests : IAsyncLifetime
 
     private TestNode _tokyo = null!, _osaka = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _osaka = await TestNode.StartAsync("osaka", options => options.Lanes = 3);
         _tokyo = await TestNode.StartAsync("tokyo", options =>
@@ -20,7 +20,7 @@ public sealed class NodeLinkTests : IAsyncLifetime
         });
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _tokyo.DisposeAsync();
         await _osaka.DisposeAsync();
@@ -100,7 +100,7 @@ public sealed class NodeLinkTests : IAsyncLifetime
         InitializeRi initialize = new() { User = UserData.Of(new IdentityData(hello.Identity with { Epoch = epoch })) };
         await using TestPartner branch = await CallAsNodeAsync("kobe", initialize);
         Task<OsiEvent?> answer = branch.NextAsync();
-        await Until.PassedAsync(TimeSpan.FromMilliseconds(100)); // the hello is delayed
+        await Task.Delay(TimeSpan.FromMilliseconds(100)); // the hello is delayed
         Assert.False(answer.IsCompleted);
 
         control.Association!.Send(hello);

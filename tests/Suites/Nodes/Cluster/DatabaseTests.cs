@@ -149,7 +149,7 @@ public sealed class DatabaseTests(ITestOutputHelper output) : NodeTest(output)
     private static Task RowsAsync(PostgreSqlCluster server, string database, string count) => Until.TrueAsync(
         async () =>
         {
-            await Until.PassedAsync(TimeSpan.FromMilliseconds(100)); // each query opens a connection
+            await Task.Delay(TimeSpan.FromMilliseconds(100)); // each query opens a connection
             return await server.ScalarAsync("SELECT count(*) FROM t", database) == count;
         },
         $"{database} has {count} rows",

@@ -17,9 +17,9 @@ public abstract class EtcdTest(ITestOutputHelper output) : IAsyncLifetime
 
     internal string Folder { get; } = TestFolder.Create().FullName;
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public virtual async Task DisposeAsync()
+    public virtual async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_stores.Select(store => store.DisposeAsync().AsTask()));
         Proxy.Dispose();
@@ -90,7 +90,7 @@ public abstract class EtcdTest(ITestOutputHelper output) : IAsyncLifetime
                     last = e.Message;
                 }
 
-                await Until.PassedAsync(TimeSpan.FromMilliseconds(result is null ? 100 : 0));
+                await Task.Delay(TimeSpan.FromMilliseconds(result is null ? 100 : 0));
                 return result is not null;
             },
             () => $"a {typeof(T).Name}. {last}",
@@ -134,7 +134,7 @@ public abstract class EtcdTest(ITestOutputHelper output) : IAsyncLifetime
         await Until.TrueAsync(
             async () =>
             {
-                await Until.PassedAsync(TimeSpan.FromMilliseconds(text.Length > 0 ? 200 : 0));
+                await Task.Delay(TimeSpan.FromMilliseconds(text.Length > 0 ? 200 : 0));
                 return System.Text.RegularExpressions.Regex.IsMatch(text = (await CtlAsync(arguments)).Text, pattern);
             },
             () => $"'{pattern}' from ccrctl {string.Join(' ', arguments)}:\n{text}",

@@ -12,10 +12,10 @@ public abstract class NodeTest(ITestOutputHelper output) : EtcdTest(output)
     /// <summary>The nodes that run another build of ccr-node.</summary>
     internal Dictionary<string, string> Programs { get; } = [];
 
-    public override Task DisposeAsync()
+    public override async ValueTask DisposeAsync()
     {
         _processes.ForEach(process => process.Dispose());
-        return base.DisposeAsync();
+        await base.DisposeAsync();
     }
 
     internal ServiceProcess Run(string node, string? failpoint, params string[] arguments)
@@ -65,7 +65,7 @@ public abstract class NodeTest(ITestOutputHelper output) : EtcdTest(output)
             async () =>
             {
                 last = (await Task.WhenAny(AttemptAsync(), process.Exited)).Exception;
-                await Until.PassedAsync(TimeSpan.FromMilliseconds(100));
+                await Task.Delay(TimeSpan.FromMilliseconds(100));
                 return process.HasExited;
             },
             () => $"{node} reaches its failpoint. {last}",

@@ -50,7 +50,7 @@ public sealed class RollingRestartTests : IDisposable
                 await StartAsync(node);
             }
 
-            await Until.PassedAsync(TimeSpan.FromMilliseconds(new LocationOptions().SettleMs + 2_000));
+            await Task.Delay(TimeSpan.FromMilliseconds(new LocationOptions().SettleMs + 2_000));
             slow = StartSlowServer(incarnation: 2);
             await AllCommitAsync(load);
         }

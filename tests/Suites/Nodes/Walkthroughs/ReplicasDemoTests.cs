@@ -11,7 +11,7 @@ public sealed class ReplicasDemoTests
     public async Task The_ledger_agrees_with_all_databases_and_no_lock_is_left()
     {
         string demo = ThisBuild.OutputOf("Ccr.Demo", "ccr-demo.dll");
-        TestCommand command = new(Environment.ProcessPath!, demo, "replicas", "--short", "--json");
+        TestCommand command = new(ThisBuild.Dotnet, demo, "replicas", "--short", "--json");
         string json = (await command.RunAsync()).Output;
 
         JsonNode report = JsonNode.Parse(json)!;

@@ -19,7 +19,7 @@ public sealed class WalkTests : IAsyncLifetime
     private TestProcess? _tokyo;
     private TestProcess? _osaka;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _tokyo = Up("tokyo", _tokyoAddress, $"osaka={_osakaAddress}");
         _osaka = Up("osaka", _osakaAddress, $"tokyo={_tokyoAddress}");
@@ -27,12 +27,12 @@ public sealed class WalkTests : IAsyncLifetime
         await UntilAsync("both file Servers are found", "locate", "tokyo.files");
     }
 
-    public Task DisposeAsync()
+    public ValueTask DisposeAsync()
     {
         _tokyo?.Dispose();
         _osaka?.Dispose();
         _folder.Delete(recursive: true);
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
     [Fact]

@@ -1,5 +1,3 @@
-using Xunit.Abstractions;
-
 namespace Ccr.Kubernetes;
 
 /// <summary>The manual's commands with the image of deploy/Dockerfile.</summary>

@@ -1,5 +1,3 @@
-using Xunit.Abstractions;
-
 namespace Ccr.Kubernetes;
 
 /// <summary>Faults in deploy/kubernetes/shop. Requests may fail, but none is split, and no person is needed.</summary>

@@ -1,5 +1,3 @@
-using Xunit.Abstractions;
-
 namespace Ccr.Kubernetes;
 
 /// <summary>All of deploy/kubernetes/shop is scaled to zero under load, and comes back in each order.</summary>

@@ -17,7 +17,7 @@ public sealed class TemplateTests : IDisposable
     [Fact]
     public async Task The_unit_test_of_the_manual_passes_in_a_test_project()
     {
-        Shell terminal = await ProjectAsync("xunit", "Ccr", "Ccr.Testing");
+        Shell terminal = await ProjectAsync("xunit --xunit-version v3", "Ccr", "Ccr.Testing");
         string[] parts =
             Manual.Fences("docs/dotnet/TESTS.md", "csharp")[0].Split("using Xunit;")[1].Split("sealed class");
         await File.WriteAllTextAsync(Path.Combine(_user.Home, "app", "UnitTest1.cs"), $$"""
@@ -28,7 +28,7 @@ public sealed class TemplateTests : IDisposable
             sealed class {{parts[1]}}
             """);
 
-        Assert.Matches(@"Failed: +0, Passed: +1,", await terminal.RunAsync("dotnet test"));
+        Assert.Matches(@"failed: 0\s+succeeded: 1\s", await terminal.RunAsync("dotnet test"));
     }
 
     [Fact]

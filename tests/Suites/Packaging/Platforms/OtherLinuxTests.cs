@@ -12,7 +12,7 @@ public abstract class OtherLinuxTests(Platform platform, string difference)
     [Fact]
     public async Task The_program_of_the_README_is_killed_between_its_commits_and_recovers()
     {
-        using ReadmeShop shop = new();
+        await using ReadmeShop shop = new();
         await shop.InitializeAsync();
         await platform.AdaptAsync(Path.Combine(shop.User.Home, "shop", "out"), "shop");
         await using ShopRun run = await ShopRun.StartAsync(shop, commits: 1);

@@ -19,7 +19,7 @@ public sealed class ApplicationTests(Wine wine) : IAsyncLifetime
 
     private string Stock => _server.TcpConnectionString("stock");
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _server = await PostgreSqlCluster.StartNewAsync();
         foreach (string database in Databases)
@@ -29,7 +29,7 @@ public sealed class ApplicationTests(Wine wine) : IAsyncLifetime
         }
     }
 
-    public async Task DisposeAsync() => await _server.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _server.DisposeAsync();
 
     [Fact]
     public async Task An_embedded_manager_ends_scopes_and_finishes_its_decision_after_a_kill()

@@ -9,9 +9,9 @@ public sealed class ServiceTests(Wine wine) : IAsyncLifetime
 {
     private const string Settings = @"C:\node.json", Data = @"C:\ProgramData\Ccr\kyoto";
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public Task DisposeAsync() => wine.RunAsync("ccrctl", "service", "remove");
+    public async ValueTask DisposeAsync() => await wine.RunAsync("ccrctl", "service", "remove");
 
     [Fact]
     public async Task A_service_starts_with_the_machine_writes_events_and_stops_in_order()

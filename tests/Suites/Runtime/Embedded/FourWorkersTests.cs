@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Xunit.Abstractions;
 
 namespace Ccr.Embedded.Tests;
 
@@ -18,10 +17,10 @@ public sealed class FourWorkersTests(ITestOutputHelper output) : IAsyncLifetime
     private string Databases => Path.Combine(_folder, "databases");
 
     /// <inheritdoc/>
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
     /// <inheritdoc/>
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         foreach (Worker worker in _workers)
         {

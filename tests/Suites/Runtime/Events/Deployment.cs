@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 
@@ -65,7 +64,7 @@ internal sealed class Deployment(
         {
             await replica.PauseAsync();
             string[] before = await PreparedAsync();
-            await Until.PassedAsync(before.Length > 0 ? s_poll : TimeSpan.Zero);
+            await Task.Delay(before.Length > 0 ? s_poll : TimeSpan.Zero);
             if (before.Length > 0 && before.Intersect(await PreparedAsync()).Any())
             {
                 Caught++;
@@ -73,7 +72,7 @@ internal sealed class Deployment(
             }
 
             await replica.ResumeAsync();
-            await Until.PassedAsync(TimeSpan.FromMilliseconds(5 + (attempt % 25)));
+            await Task.Delay(TimeSpan.FromMilliseconds(5 + (attempt % 25)));
         }
 
         await replica.PauseAsync();
@@ -193,7 +192,7 @@ internal sealed class Deployment(
         return Until.TrueAsync(
             async () =>
             {
-                await Until.PassedAsync(left.Length > 0 ? s_poll : TimeSpan.Zero);
+                await Task.Delay(left.Length > 0 ? s_poll : TimeSpan.Zero);
                 return (left = await ask()).Length == 0;
             },
             () => $"still left: {left}", time);

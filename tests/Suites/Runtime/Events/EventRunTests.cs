@@ -1,5 +1,3 @@
-using Xunit.Abstractions;
-
 namespace Ccr.Runtime.Tests;
 
 /// <summary>Real replicas under load go through ordinary events, mixed with kills. A seed draws the order.</summary>

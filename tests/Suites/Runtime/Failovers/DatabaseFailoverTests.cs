@@ -2,7 +2,6 @@ using System.Globalization;
 using Ccr.Resources.Xa;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Ccr.Messaging;
 using Microsoft.Extensions.Hosting;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

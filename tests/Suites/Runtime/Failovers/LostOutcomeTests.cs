@@ -2,7 +2,6 @@ using System.Data.Common;
 using System.Diagnostics;
 using Ccr.Client;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 
@@ -38,7 +37,7 @@ public sealed class LostOutcomeTests(Servers servers, ITestOutputHelper output) 
         await Until.TrueAsync(async () => !isCommitted || await written[0].HasAsync(1), "it has committed");
         await (isCommitted ? primary.StopAsync() : primary.KillAsync());
         await (isCommitted ? standby.DisconnectAsync() : Task.CompletedTask);
-        await Until.PassedAsync(Outage);
+        await Task.Delay(Outage);
         await standby.FailOverAsync();
         for (int others = 0; others < 20; others++)
         {
@@ -83,7 +82,7 @@ public sealed class LostOutcomeTests(Servers servers, ITestOutputHelper output) 
         Db[] written = (await StartShopAsync(primary))[..databases];
         using CancellationTokenSource caller = new();
         Task sale = await CutOffCommitAsync(primary, written, caller.Token);
-        await Until.PassedAsync(Outage);
+        await Task.Delay(Outage);
         Assert.False(sale.IsCompleted);
 
         long cancelled = Stopwatch.GetTimestamp();

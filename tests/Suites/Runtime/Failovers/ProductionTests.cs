@@ -3,7 +3,6 @@ using System.Globalization;
 using Ccr.Ccrctl;
 using Ccr.Evidence;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 
@@ -109,7 +108,7 @@ public sealed class ProductionTests(Servers servers, ITestOutputHelper output) :
         await using (reads)
         await using (transfers)
         {
-            await Until.PassedAsync(ReadingTime);
+            await Task.Delay(ReadingTime);
         }
 
         Assert.Empty(transfers.Errors.Concat(reads.Errors));

@@ -5,7 +5,6 @@ using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
 using Microsoft.EntityFrameworkCore;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 
@@ -202,7 +201,7 @@ public sealed class AttemptVerdictTests(Servers servers, ITestOutputHelper outpu
                     await caller.CancelAsync();
                     break;
                 case "timed out":
-                    await new TaskCompletionSource().Task.WaitAsync(cancel)
+                    await Task.Delay(Timeout.Infinite, cancel)
                         .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                     break;
             }

@@ -1,6 +1,5 @@
 using System.Data.Common;
 using Ccr.Client;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 
@@ -135,7 +134,7 @@ public sealed class CommitFaultTests(Servers servers, ITestOutputHelper output) 
         {
             // A pooler holds its clients during an outage, so the caller would wait for the driver's timeouts.
             await Until.TrueAsync(() => transfer.IsCompleted || plan.Hit is not null, "the fault is injected");
-            await Task.WhenAny(transfer, Until.PassedAsync(TimeSpan.FromSeconds(1)));
+            await Task.WhenAny(transfer, Task.Delay(TimeSpan.FromSeconds(1)));
             side.Proxy.Open();
         }
 

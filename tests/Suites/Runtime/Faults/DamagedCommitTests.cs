@@ -3,7 +3,6 @@ using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.SystemTransactions;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -1,6 +1,5 @@
 using Ccr.Client;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

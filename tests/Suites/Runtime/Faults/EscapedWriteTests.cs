@@ -4,7 +4,6 @@ using Ccr.Client;
 using Ccr.Resources.Xa;
 using Microsoft.EntityFrameworkCore;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -1,5 +1,4 @@
 using System.Data.Common;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -2,7 +2,6 @@ using System.Data.Common;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using MySqlConnector;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 
@@ -57,7 +56,7 @@ public sealed class IncompleteRollbackTests(Servers servers, ITestOutputHelper o
         {
             await ExecuteAsync(stock, Write);
             throw new FormatException();
-        })));
+        })).AsTask());
         await FailsOnceAsync(ccr, async stock =>
         {
             using DbTransaction disposed = stock.BeginTransaction();
@@ -88,7 +87,7 @@ public sealed class IncompleteRollbackTests(Servers servers, ITestOutputHelper o
             await ExecuteAsync(stock, "INSERT INTO keeping VALUES (1); DELETE FROM locks WHERE id = 1");
             waiting = ExecuteAsync(winner, "DELETE FROM locks WHERE id = 1");
             Task victim = ExecuteAsync(stock, "DELETE FROM locks WHERE id = 2");
-            await (goesOn ? Record.ExceptionAsync(() => victim) : victim);
+            await (goesOn ? Record.ExceptionAsync(() => victim).AsTask() : victim);
         });
         await waiting;
     }

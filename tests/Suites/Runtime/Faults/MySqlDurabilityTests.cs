@@ -4,7 +4,6 @@ using Ccr.Messaging;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
 using MySqlConnector;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -3,7 +3,6 @@ using System.Data.Common;
 using Ccr.Client;
 using Ccr.Resources.Xa;
 using MySqlConnector;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -7,7 +7,6 @@ using Ccr.Resources.Xa;
 using Microsoft.EntityFrameworkCore;
 using MySqlConnector;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 
@@ -34,7 +33,7 @@ public sealed class RepeatedWriteTests(Servers servers, ITestOutputHelper output
         await using DbConnection apart = await optingOut.OpenConnectionAsync();
 
         CcrRefusedException error = await Assert.ThrowsAsync<CcrRefusedException>(
-            () => ccr.RunAsync(_ => Record.ExceptionAsync(() => own.ExecuteAsync(Insert))));
+            () => ccr.RunAsync(_ => Record.ExceptionAsync(() => own.ExecuteAsync(Insert)).AsTask()));
         Assert.Equal((RefusalCode.EffectOutside, "1"), (error.Refusal.Code, await orders.AskAsync(Count)));
         Assert.Contains("written to orders on a driver's own connection", error.Message);
 

@@ -5,7 +5,6 @@ using Ccr.Resources.Xa;
 using Microsoft.EntityFrameworkCore;
 using MySqlConnector;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -1,7 +1,6 @@
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
-using Xunit.Abstractions;
 using BranchEnd = Ccr.Client.BranchEnd;
 using BranchVote = Ccr.Client.BranchVote;
 

@@ -146,7 +146,7 @@ public sealed class DeadlockTests(LoadServers servers) : LoadTest(servers)
         {
             await AddAsync(Banks[n % 2].Name, 1);
             await two();
-            await Until.PassedAsync(TimeSpan.FromMilliseconds(10), cancel);
+            await Task.Delay(TimeSpan.FromMilliseconds(10), cancel);
             await using NpgsqlConnection lent = Ccr.OpenNpgsql(Banks[1 - (n % 2)].Name);
             await lent.ExecuteAsync("UPDATE accounts SET balance = balance + 1 WHERE id = 1");
         }));
@@ -162,7 +162,7 @@ public sealed class DeadlockTests(LoadServers servers) : LoadTest(servers)
         Func<Task> all = Barrier(3);
 
         await Task.WhenAll(
-            HoldAsync("orders", 1, () => Until.PassedAsync(TimeSpan.FromSeconds(3))),
+            HoldAsync("orders", 1, () => Task.Delay(TimeSpan.FromSeconds(3))),
             HoldAsync("stock", 1, () => AddAsync("orders", 1)),
             HoldAsync("orders", 2, () => AddAsync("stock", 1)));
 
@@ -188,9 +188,9 @@ public sealed class DeadlockTests(LoadServers servers) : LoadTest(servers)
         await Ccr.RunAsync(async cancel =>
         {
             await AddEverywhereAsync();
-            await Until.PassedAsync(TimeSpan.FromSeconds(2), cancel); // on a busy machine those statements are slow
+            await Task.Delay(TimeSpan.FromSeconds(2), cancel); // on a busy machine those statements are slow
             Task asked = gate.SwallowAsync("WITH locks AS");
-            await Until.PassedAsync(TimeSpan.FromSeconds(1.5), cancel);
+            await Task.Delay(TimeSpan.FromSeconds(1.5), cancel);
             Assert.False(asked.IsCompleted);
         });
     }
@@ -211,6 +211,7 @@ public sealed class DeadlockTests(LoadServers servers) : LoadTest(servers)
     }
 
     private static async Task<Exception> VictimAsync(Func<int, Task> run) => Assert.Single(
-        (await Task.WhenAll(Record.ExceptionAsync(() => run(0)), Record.ExceptionAsync(() => run(1))).WaitAsync(Limit))
+        (await Task.WhenAll(Enumerable.Range(0, 2).Select(one => Record.ExceptionAsync(() => run(one)).AsTask()))
+            .WaitAsync(Limit))
         .OfType<Exception>());
 }

@@ -14,7 +14,7 @@ public sealed class PoolGrowthTests(LoadServers servers) : LoadTest(servers)
     [Fact]
     public async Task The_pool_grows_to_its_size_by_eight_logins_at_a_time()
     {
-        XaDatabase orders = await SlowToConnectAsync("", () => Until.PassedAsync(TimeSpan.FromMilliseconds(50)));
+        XaDatabase orders = await SlowToConnectAsync("", () => Task.Delay(TimeSpan.FromMilliseconds(50)));
         Func<Task> allHaveConnections = Barrier(40);
 
         await AllAsync(40, _ => UseAsync(orders, allHaveConnections));

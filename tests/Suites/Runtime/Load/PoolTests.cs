@@ -38,7 +38,7 @@ public sealed class PoolTests(LoadServers servers) : LoadTest(servers)
         {
             await Ccr.AssistAsync(["orders", "stock"]);
             await AddOnOwnConnectionAsync(Banks[n % 2], n);
-            await Until.PassedAsync(4 * Pause);
+            await Task.Delay(4 * Pause);
             await AddOnOwnConnectionAsync(Banks[1 - (n % 2)], n);
         }));
 
@@ -74,7 +74,7 @@ public sealed class PoolTests(LoadServers servers) : LoadTest(servers)
             (Bank first, Bank second) = (Banks[n % 2], Banks[1 - (n % 2)]);
             await Ccr.AssistAsync([first.Name]);
             await AddOnOwnConnectionAsync(first, n);
-            await Until.PassedAsync(4 * Pause);
+            await Task.Delay(4 * Pause);
             await Ccr.AssistAsync(isManaged ? [first.Name] : [second.Name]);
             await (isManaged ? AddAsync(second.Name, n) : AddOnOwnConnectionAsync(second, n));
         }));
@@ -102,7 +102,7 @@ public sealed class PoolTests(LoadServers servers) : LoadTest(servers)
                         async () => await Banks[0].AskAsync(
                             "SELECT id FROM accounts WHERE id = 2 FOR UPDATE SKIP LOCKED") == "2",
                         "it is rolled back");
-                    await Until.PassedAsync(4 * Pause, CancellationToken.None);
+                    await Task.Delay(4 * Pause, CancellationToken.None);
                     await own.ExecuteAsync("UPDATE accounts SET balance = 100 WHERE id = 3");
                 },
                 new() { Timeout = TimeSpan.FromSeconds(0.5) }));
@@ -267,7 +267,7 @@ public sealed class PoolTests(LoadServers servers) : LoadTest(servers)
         object? manager = Ccr.Client.Manager;
 
         await AllAsync(150, n => ScopeAsync(
-            () => AddEverywhereAsync(n, first: 1, () => Until.PassedAsync(Pause))));
+            () => AddEverywhereAsync(n, first: 1, () => Task.Delay(Pause))));
 
         await AssertTotalsAsync(151);
         Assert.Equal(manager, Ccr.Client.Manager);
@@ -292,9 +292,9 @@ public sealed class PoolTests(LoadServers servers) : LoadTest(servers)
             {
                 await Ccr.RunAsync(async cancel =>
                 {
-                    await AddEverywhereAsync(n, between: () => Until.PassedAsync(Pause, cancel));
+                    await AddEverywhereAsync(n, between: () => Task.Delay(Pause, cancel));
                     _ = Interlocked.Increment(ref inBoth) >= 12 && committed > 45 && shared.TrySetResult();
-                    await Until.PassedAsync(4 * Pause, cancel);
+                    await Task.Delay(4 * Pause, cancel);
                     Interlocked.Decrement(ref inBoth);
                 });
                 Interlocked.Increment(ref committed);

@@ -58,7 +58,7 @@ public sealed class RunTests(LoadServers servers) : LoadTest(servers)
 
         await Ccr.RunAsync(async _ =>
         {
-            await (++_attempts < 3 ? Record.ExceptionAsync(() => FailAsync()) : Task.CompletedTask);
+            await (++_attempts < 3 ? Record.ExceptionAsync(() => FailAsync()).AsTask() : Task.CompletedTask);
             await (_attempts == 2 ? Task.CompletedTask : AddEverywhereAsync());
         });
 
@@ -165,7 +165,7 @@ public sealed class RunTests(LoadServers servers) : LoadTest(servers)
         Task runs = AllAsync(20, n => Ccr.RunAsync(_ => AddAsync("stock", n)));
         for (int i = 0; i < 8; i++)
         {
-            await Until.PassedAsync(TimeSpan.FromMilliseconds(100));
+            await Task.Delay(TimeSpan.FromMilliseconds(100));
             ThreadPool.GetMinThreads(out int now, out _); // it rises with each thread that Ccr blocks
             most = Math.Max(most, now);
         }

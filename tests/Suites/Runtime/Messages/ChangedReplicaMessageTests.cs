@@ -2,7 +2,6 @@ using System.Transactions;
 using Ccr.Client;
 using Ccr.Resources.Xa;
 using Microsoft.Extensions.Hosting;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 
@@ -89,7 +88,7 @@ public sealed class ChangedReplicaMessageTests(Servers servers, ITestOutputHelpe
             await SendAsync(writer, "sold");
             await InsertAsync(await added.OpenAsync(), 1);
             scope.Complete();
-        }));
+        })).AsTask();
 
         await held;
         if (!isDenied)

@@ -3,7 +3,6 @@ using Ccr.Client;
 using Ccr.Messaging;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

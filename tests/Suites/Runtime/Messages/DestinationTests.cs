@@ -4,7 +4,6 @@ using Ccr.Client;
 using Ccr.Messaging;
 using Ccr.Resources.Databases;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 
@@ -22,7 +21,7 @@ public sealed class DestinationTests(Servers servers, ITestOutputHelper output) 
         await using CcrRuntime ccr = await StartWithAsync(orders, false, async (batch, cancel) =>
         {
             largest = Math.Max(largest, batch.Count);
-            await Until.PassedAsync(batch.Count * TimeSpan.FromMilliseconds(100), cancel);
+            await Task.Delay(batch.Count * TimeSpan.FromMilliseconds(100), cancel);
             return [];
         });
 

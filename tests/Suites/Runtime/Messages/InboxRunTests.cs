@@ -1,6 +1,5 @@
 using Ccr.Client;
 using Ccr.Messaging;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -3,7 +3,6 @@ using System.Data.Common;
 using System.Diagnostics;
 using System.Transactions;
 using Ccr.Messaging;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -1,5 +1,3 @@
-using Xunit.Abstractions;
-
 namespace Ccr.Runtime.Tests;
 
 [Trait("Category", "Integration")]
@@ -110,9 +108,9 @@ public sealed class MySqlMessageTests(Servers servers, MySqlMessageTests.Server 
             return new Db(name, IsMariaDb: true, own, _gates[^1], sql => server.ScalarAsync(sql, own));
         }
 
-        public Task InitializeAsync() => Task.CompletedTask;
+        public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-        public async Task DisposeAsync()
+        public async ValueTask DisposeAsync()
         {
             _gates.ForEach(gate => gate.Dispose());
             await (_server?.DisposeAsync() ?? default);

@@ -12,9 +12,9 @@ public sealed class ParkedCommandTests : IAsyncLifetime
 {
     private RabbitMqBroker _broker = null!;
 
-    public async Task InitializeAsync() => _broker = await RabbitMqBroker.StartNewAsync();
+    public async ValueTask InitializeAsync() => _broker = await RabbitMqBroker.StartNewAsync();
 
-    public async Task DisposeAsync() => await _broker.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _broker.DisposeAsync();
 
     [Fact]
     public async Task Counting_fetches_no_message_and_each_message_goes_back_to_its_queue()

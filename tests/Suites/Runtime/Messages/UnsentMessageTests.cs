@@ -5,7 +5,6 @@ using Ccr.Ccrctl;
 using Ccr.Client;
 using Ccr.Protocol;
 using Ccr.Protocol.Messages;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

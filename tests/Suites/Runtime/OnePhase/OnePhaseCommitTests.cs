@@ -6,7 +6,6 @@ using Dapper;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -1,6 +1,5 @@
 using Ccr.Ccrctl;
 using Ccr.Client;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

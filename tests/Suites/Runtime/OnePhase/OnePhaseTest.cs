@@ -2,7 +2,6 @@ using System.Transactions;
 using Ccr.Client;
 using Dapper;
 using Microsoft.Data.Sqlite;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

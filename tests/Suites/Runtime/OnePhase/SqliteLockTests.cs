@@ -3,7 +3,6 @@ using System.Transactions;
 using Ccr.Resources.Xa;
 using Microsoft.Data.Sqlite;
 using Microsoft.EntityFrameworkCore;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 
@@ -34,7 +33,7 @@ public sealed class SqliteLockTests(Servers servers, ITestOutputHelper output) :
         await replica.OpenAsync();
         await replica.ExecuteAsync($"BEGIN IMMEDIATE; {table.DecisionOf(action, number)}");
         Task<bool?> settled = table.SettleAsync(action, number, default);
-        await Until.PassedAsync(TimeSpan.FromMilliseconds(300)); // the other replica is paused
+        await Task.Delay(TimeSpan.FromMilliseconds(300)); // the other replica is paused
         await replica.ExecuteAsync(commits ? "COMMIT" : "ROLLBACK");
 
         Assert.Equal(commits, await settled);

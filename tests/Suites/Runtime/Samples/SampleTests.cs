@@ -1,5 +1,4 @@
 using Ccr.Client;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

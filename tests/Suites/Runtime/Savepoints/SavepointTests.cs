@@ -2,7 +2,6 @@ using System.Data.Common;
 using System.Transactions;
 using Ccr.Resources.Xa;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

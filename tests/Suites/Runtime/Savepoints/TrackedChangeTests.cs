@@ -2,7 +2,6 @@ using System.Transactions;
 using Ccr.Client;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Infrastructure;
-using Xunit.Abstractions;
 using static Ccr.Runtime.Tests.BasketContext;
 using static Ccr.Runtime.Tests.SavepointTests;
 

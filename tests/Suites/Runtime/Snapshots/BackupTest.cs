@@ -1,5 +1,4 @@
 using Ccr.Ccrctl;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

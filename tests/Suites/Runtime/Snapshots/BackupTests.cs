@@ -3,7 +3,6 @@ using System.Text.Json.Nodes;
 using Ccr.Ccrctl;
 using Ccr.Messaging;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

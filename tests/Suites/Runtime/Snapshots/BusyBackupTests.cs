@@ -2,7 +2,6 @@ using System.Text.Json.Nodes;
 using Ccr.Ccrctl;
 using Ccr.Messaging;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -1,7 +1,6 @@
 using Ccr.Client;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

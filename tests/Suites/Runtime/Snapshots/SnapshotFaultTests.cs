@@ -1,7 +1,6 @@
 using System.Text.RegularExpressions;
 using Ccr.Client;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

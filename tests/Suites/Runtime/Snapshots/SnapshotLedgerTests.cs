@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Ccr.Ccrctl;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -3,7 +3,6 @@ using System.Transactions;
 using Ccr.Client;
 using Ccr.Resources.Xa;
 using Microsoft.EntityFrameworkCore;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -1,6 +1,5 @@
 using Ccr.Client;
 using Ccr.Resources.Databases;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

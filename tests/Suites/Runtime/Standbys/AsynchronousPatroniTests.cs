@@ -1,5 +1,4 @@
 using Ccr.Evidence;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

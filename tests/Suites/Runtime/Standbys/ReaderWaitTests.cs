@@ -1,5 +1,4 @@
 using Ccr.Resources.Databases;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

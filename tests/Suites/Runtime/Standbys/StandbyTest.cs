@@ -1,6 +1,5 @@
 using Ccr.Ccrctl;
 using Microsoft.Extensions.Hosting;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 
@@ -17,19 +16,20 @@ public abstract class StandbyTest(Servers servers, ITestOutputHelper output)
 
     protected TcpProxy Link { get; private set; } = null!;
 
-    async Task IAsyncLifetime.InitializeAsync()
+    async ValueTask IAsyncLifetime.InitializeAsync()
     {
         Primary = await PostgreSqlCluster.StartNewAsync("fsync=off", "wal_keep_size=64MB");
         Link = new TcpProxy(Primary.Port);
     }
 
-    async Task IAsyncLifetime.DisposeAsync()
+    async ValueTask IAsyncDisposable.DisposeAsync()
     {
         Link.Heal();
         await StopReplicasAsync();
         Link.Dispose();
         await (_standby?.DisposeAsync() ?? default);
         await Primary.DisposeAsync();
+        Dispose();
     }
 
     /// <summary>SQL that leaves a message for a sweep, as a process that has ended does.</summary>

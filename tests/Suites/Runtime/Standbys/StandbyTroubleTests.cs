@@ -1,7 +1,6 @@
 using System.Text.RegularExpressions;
 using Ccr.Ccrctl;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -1,6 +1,5 @@
 using System.Transactions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

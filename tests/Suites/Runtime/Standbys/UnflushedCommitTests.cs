@@ -1,5 +1,3 @@
-using Xunit.Abstractions;
-
 namespace Ccr.Runtime.Tests;
 
 /// <summary>The server has synchronous_commit=off, and flushes by itself only every ten seconds.</summary>

@@ -2,7 +2,6 @@ using Ccr.Ccrctl;
 using Ccr.Resources.Databases;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -3,7 +3,6 @@ using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

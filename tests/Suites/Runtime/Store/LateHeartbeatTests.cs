@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Hosting;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 
@@ -23,7 +22,7 @@ public sealed class LateHeartbeatTests(Servers servers, ITestOutputHelper output
         await gate.BeforeNextResponseAsync(() => paused.SignalAsync("STOP"));
         await WriteAsync(CcrOf(other), 1, orders, stock);
         await paused.SignalAsync("CONT");
-        await Until.PassedAsync(TimeSpan.FromMilliseconds(300)); // after that response, and before the next heartbeat
+        await Task.Delay(TimeSpan.FromMilliseconds(300)); // after that response, and before the next heartbeat
         paused.Write(0);
 
         Assert.Equal("transient", await paused.AnswerAsync());

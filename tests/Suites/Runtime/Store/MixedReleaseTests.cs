@@ -1,6 +1,5 @@
 using Ccr.Demo;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

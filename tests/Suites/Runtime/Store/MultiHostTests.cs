@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Hosting;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -3,7 +3,6 @@ using Ccr.Resources.Xa;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using MySqlConnector;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

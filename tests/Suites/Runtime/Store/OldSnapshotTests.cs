@@ -4,7 +4,6 @@ using Ccr.Ccrctl.Store;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Databases;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 
@@ -16,7 +15,7 @@ public sealed class OldSnapshotTests(Servers servers, ITestOutputHelper output) 
     private readonly List<IDisposable> _parts = [];
     private ulong _counter = 100;
 
-    public override async Task DisposeAsync()
+    public override async ValueTask DisposeAsync()
     {
         await base.DisposeAsync();
         _parts.ForEach(one => one.Dispose());

@@ -4,7 +4,6 @@ using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 
@@ -23,7 +22,7 @@ public sealed class OutageTests(Servers servers, ITestOutputHelper output) : Rep
         Assert.Equal("holding", await only.AnswerAsync());
 
         await only.SignalAsync("STOP");
-        await Until.PassedAsync(SqlHeartbeat.DownAfter + TimeSpan.FromSeconds(1));
+        await Task.Delay(SqlHeartbeat.DownAfter + TimeSpan.FromSeconds(1));
         only.Write(0);
         await only.SignalAsync("CONT");
 

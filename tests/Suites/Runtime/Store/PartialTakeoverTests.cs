@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Ccr.CcrManager;
 using Ccr.Resources.Databases;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -2,7 +2,6 @@ using System.Transactions;
 using Ccr.Resources.Databases;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 
@@ -35,7 +34,7 @@ public sealed class PooledStoreTests(Servers servers, ITestOutputHelper output) 
         await Until.TrueAsync(
             async () => await CountAsync(orders, "wait_event_type = 'Lock'") == $"{Sessions - 2}", "the pool is full");
 
-        await Until.PassedAsync(SqlHeartbeat.DownAfter + TimeSpan.FromSeconds(2));
+        await Task.Delay(SqlHeartbeat.DownAfter + TimeSpan.FromSeconds(2));
         mayCommit.SetResult();
 
         await Task.WhenAll([holder, .. waiters]).WaitAsync(TimeSpan.FromMinutes(2));

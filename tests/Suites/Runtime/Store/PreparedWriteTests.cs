@@ -1,5 +1,3 @@
-using Xunit.Abstractions;
-
 namespace Ccr.Runtime.Tests;
 
 /// <summary>On a direct connection to PostgreSQL, the log is written by a prepared statement.</summary>

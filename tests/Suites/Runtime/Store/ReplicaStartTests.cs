@@ -3,7 +3,6 @@ using Ccr.Client;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

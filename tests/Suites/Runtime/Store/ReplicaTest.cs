@@ -4,7 +4,6 @@ using Ccr.Resources.Databases;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 
@@ -28,9 +27,13 @@ public abstract class ReplicaTest(Servers servers, ITestOutputHelper output)
     /// <summary>The slot of each event LogTakenOver.</summary>
     protected string[] Adopted => [.. Seen.Values(40, "Self").Select(self => string.Concat(self.TakeWhile(IsOfName)))];
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public Task DisposeAsync() => StopReplicasAsync();
+    public async ValueTask DisposeAsync()
+    {
+        await StopReplicasAsync();
+        Dispose();
+    }
 
     protected async Task StopReplicasAsync()
     {

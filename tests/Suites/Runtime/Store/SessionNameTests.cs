@@ -1,7 +1,6 @@
 using System.Data.Common;
 using System.Transactions;
 using Microsoft.Extensions.Hosting;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

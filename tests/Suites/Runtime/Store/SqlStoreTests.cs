@@ -5,7 +5,6 @@ using Ccr.Protocol.Names;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -4,7 +4,6 @@ using Ccr.Client;
 using Ccr.Resources.Xa;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -2,7 +2,6 @@ using Ccr.AtomicActionLog;
 using Ccr.CcrManager;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Databases;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -2,7 +2,6 @@ using Ccr.AtomicActions.Contract;
 using Ccr.CcrManager;
 using Ccr.Clustering;
 using Ccr.Protocol.Messages;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 
@@ -23,7 +22,7 @@ public sealed class StoreContractTests(Servers servers, ITestOutputHelper output
     /// <summary>Only these can lose a request or a reply.</summary>
     public static TheoryData<string> Remote => ["postgresql", "mariadb", "etcd"];
 
-    public override async Task DisposeAsync()
+    public override async ValueTask DisposeAsync()
     {
         await base.DisposeAsync();
         _gate?.Dispose();

@@ -6,7 +6,6 @@ using Ccr.Resources.Databases;
 using Microsoft.Extensions.Logging.Abstractions;
 using MySqlConnector;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 
@@ -20,15 +19,17 @@ public abstract class StoreTest(Servers servers, ITestOutputHelper output)
     private readonly List<IAsyncDisposable> _stores = [];
     private readonly List<Owner> _owners = [];
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public virtual async Task DisposeAsync()
+    public virtual async ValueTask DisposeAsync()
     {
         _owners.ForEach(owner => owner.Dispose());
         foreach (IAsyncDisposable store in _stores)
         {
             await store.DisposeAsync();
         }
+
+        Dispose();
     }
 
     internal static string Slots(Db database) => database.IsMariaDb ? "ccr_slots" : "ccr.slots";

@@ -6,7 +6,6 @@ using Ccr.Resources.Xa;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 
@@ -21,13 +20,15 @@ public sealed class TenantCallbackTests(Servers servers, ITestOutputHelper outpu
     private readonly List<IHost> _hosts = [];
     private volatile bool _isCatalogDown;
 
-    async Task IAsyncLifetime.DisposeAsync()
+    async ValueTask IAsyncDisposable.DisposeAsync()
     {
         foreach (IHost host in _hosts)
         {
             await host.StopAsync();
             host.Dispose();
         }
+
+        Dispose();
     }
 
     [Theory]
@@ -133,7 +134,7 @@ public sealed class TenantCallbackTests(Servers servers, ITestOutputHelper outpu
                 int row = Interlocked.Increment(ref rows);
                 await SellAsync(ccr, false, row, [orders, tenant]);
                 await AssertEndedAsync(row, isThere: true, tenant);
-                await Until.PassedAsync(TimeSpan.FromMilliseconds(row * 37 % 250)); // to meet each step of forgetting
+                await Task.Delay(TimeSpan.FromMilliseconds(row * 37 % 250)); // to meet each step of forgetting
                 Assert.DoesNotContain($"database {tenant.Name} does not", await HealthAsync(host));
                 return Seen.Values(TenantForgotten, "Name").Count(name => name == tenant.Name) >= 5;
             },

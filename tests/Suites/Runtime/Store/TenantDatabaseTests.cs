@@ -1,7 +1,6 @@
 using System.Transactions;
 using Ccr.Resources.Xa;
 using Microsoft.Extensions.Hosting;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -1,6 +1,5 @@
 using Ccr.CcrManager;
 using Microsoft.Extensions.Hosting;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 

@@ -6,7 +6,6 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Xunit.Abstractions;
 
 namespace Ccr.Runtime.Tests;
 
@@ -33,6 +32,7 @@ public abstract class HostingTest(Servers servers, ITestOutputHelper output) : I
 
     protected Observer Seen { get; } = new();
 
+    /// <summary>A class that adds <see cref="IAsyncLifetime"/> must call this: xunit then does not.</summary>
     public void Dispose()
     {
         Array.ForEach(Seen.Lines(""), output.WriteLine);

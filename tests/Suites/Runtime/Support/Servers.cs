@@ -7,14 +7,14 @@ public sealed class Servers : IAsyncLifetime
 
     public MariaDbInstance MariaDb { get; private set; } = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         Task<MariaDbInstance> maria = MariaDbInstance.StartNewAsync();
         PostgreSql = await PostgreSqlCluster.StartNewAsync();
         MariaDb = await maria;
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await PostgreSql.DisposeAsync();
         await MariaDb.DisposeAsync();

@@ -10,10 +10,10 @@ public abstract class ClientTest(Servers servers) : SidecarTest(servers)
 
     protected ClientFolder Folder { get; } = new();
 
-    public override Task DisposeAsync()
+    public override async ValueTask DisposeAsync()
     {
         Folder.Dispose();
-        return base.DisposeAsync();
+        await base.DisposeAsync();
     }
 
     protected Task<ProcessResult> RunAsync(string[] words, int exitCode = 0) =>

@@ -53,7 +53,7 @@ public sealed class Stage : IAsyncLifetime
 
     public ClientFolder Folder => _folder!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await Servers.InitializeAsync();
         await Servers.First.ExecuteAsync(Functions, "orders");
@@ -111,7 +111,7 @@ public sealed class Stage : IAsyncLifetime
         await Sidecar.StartAgainAsync();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         StopProgram();
         IAsyncDisposable?[] parts = [Caller, Sidecar, _billingSidecar, _billing, _elsewhere];

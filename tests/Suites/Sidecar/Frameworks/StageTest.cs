@@ -12,9 +12,9 @@ public abstract class StageTest(Stage stage) : IAsyncLifetime
     /// <summary>A prefix for the rows of this test.</summary>
     protected string Id { get; } = Guid.NewGuid().ToString("N")[..12];
 
-    public Task InitializeAsync() => stage.UseAsync(GetType().Name, PrepareAsync);
+    public async ValueTask InitializeAsync() => await stage.UseAsync(GetType().Name, PrepareAsync);
 
-    public Task DisposeAsync() => Task.CompletedTask;
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     /// <summary>Returns the command that starts the application.</summary>
     protected abstract Task<string[]> PrepareAsync(ClientFolder folder);

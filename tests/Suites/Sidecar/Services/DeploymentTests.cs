@@ -2,7 +2,6 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Ccr.Databases.Testing;
 using Microsoft.AspNetCore.Http;
-using Xunit.Abstractions;
 
 namespace Ccr.Sidecar.Tests.Services;
 
@@ -15,9 +14,9 @@ public sealed class DeploymentTests(ITestOutputHelper output) : IAsyncLifetime
     private readonly Deployment _deployment = new();
     private readonly DirectoryInfo _certificates = Directory.CreateTempSubdirectory("ccr-certificates-");
 
-    public Task InitializeAsync() => _deployment.InitializeAsync();
+    public async ValueTask InitializeAsync() => await _deployment.InitializeAsync();
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         foreach (SidecarApp app in _deployment.Apps.OfType<SidecarApp>())
         {

@@ -1,5 +1,4 @@
 using Ccr.Demo.Languages;
-using Xunit.Abstractions;
 
 namespace Ccr.Sidecar.Tests.Services;
 

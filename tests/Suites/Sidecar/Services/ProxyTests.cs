@@ -3,7 +3,7 @@ using System.Net.Sockets;
 namespace Ccr.Sidecar.Tests.Services;
 
 /// <summary>"shop" calls "billing", whose program is a <see cref="RawProgram"/>.</summary>
-public sealed class RawDeployment : Deployment, IDisposable
+public sealed class RawDeployment : Deployment
 {
     public RawProgram Program { get; } = new();
 
@@ -11,14 +11,18 @@ public sealed class RawDeployment : Deployment, IDisposable
 
     public SidecarApp Billing { get; private set; } = null!;
 
-    public override async Task InitializeAsync()
+    public override async ValueTask InitializeAsync()
     {
         await base.InitializeAsync();
         Billing = await StartSidecarAsync("billing", [.. Serving("billing"), $"Sidecar:Program={Program.Url}"]);
         Shop = await StartSidecarAsync("shop", Calling(Billing));
     }
 
-    public void Dispose() => Program.Dispose();
+    public override async ValueTask DisposeAsync()
+    {
+        await base.DisposeAsync();
+        Program.Dispose();
+    }
 }
 
 /// <summary>Servers and clients with other habits than Kestrel and HttpClient.</summary>

@@ -1,7 +1,6 @@
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
-using Xunit.Abstractions;
 
 namespace Ccr.Sidecar.Tests.Services;
 

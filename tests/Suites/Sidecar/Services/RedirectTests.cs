@@ -1,5 +1,4 @@
 using Microsoft.AspNetCore.Http;
-using Xunit.Abstractions;
 
 namespace Ccr.Sidecar.Tests.Services;
 

@@ -1,5 +1,3 @@
-using Xunit.Abstractions;
-
 namespace Ccr.Sidecar.Tests.Services;
 
 /// <summary>When a program may send a write again, and what a handled error leaves behind.</summary>

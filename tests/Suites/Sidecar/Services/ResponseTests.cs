@@ -1,7 +1,6 @@
 using System.Data.Common;
 using Microsoft.AspNetCore.Http;
 using Npgsql;
-using Xunit.Abstractions;
 
 namespace Ccr.Sidecar.Tests.Services;
 

@@ -12,7 +12,7 @@ public sealed class Traced : Deployment
 
     public SidecarApp Billing { get; private set; } = null!;
 
-    public override async Task InitializeAsync()
+    public override async ValueTask InitializeAsync()
     {
         await base.InitializeAsync();
         await Collector.StartAsync();
@@ -20,7 +20,7 @@ public sealed class Traced : Deployment
         Shop = await StartSidecarAsync("shop", [.. Calling(Billing), .. Collector.Variables]);
     }
 
-    public override async Task DisposeAsync()
+    public override async ValueTask DisposeAsync()
     {
         await base.DisposeAsync();
         await Collector.DisposeAsync();

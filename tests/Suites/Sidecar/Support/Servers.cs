@@ -31,7 +31,7 @@ public sealed class Servers : IAsyncLifetime
             $"SELECT string_agg(id, ',' ORDER BY id) FROM ledger WHERE starts_with(id, '{prefix}')", database))
         .Split(',', StringSplitOptions.RemoveEmptyEntries);
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         (First, Second) = (await PostgreSqlCluster.StartNewAsync(), await PostgreSqlCluster.StartNewAsync());
         foreach (string database in Databases)
@@ -41,7 +41,7 @@ public sealed class Servers : IAsyncLifetime
         }
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_shop is { IsCompletedSuccessfully: true })
         {

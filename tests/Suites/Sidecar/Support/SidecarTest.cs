@@ -12,9 +12,9 @@ public abstract class SidecarTest(Servers servers) : IClassFixture<Servers>, IAs
     /// <summary>A prefix for the rows of this test.</summary>
     protected string Id { get; } = Guid.NewGuid().ToString("N")[..12];
 
-    public virtual async Task InitializeAsync() => Shop = await servers.ShopAsync();
+    public virtual async ValueTask InitializeAsync() => Shop = await servers.ShopAsync();
 
-    public virtual Task DisposeAsync() => Task.CompletedTask;
+    public virtual ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     /// <inheritdoc cref="Servers.IdsAsync"/>
     protected Task<string[]> IdsAsync(string database, string prefix = "") => servers.IdsAsync(database, prefix);

@@ -1,5 +1,3 @@
-using Xunit.Abstractions;
-
 namespace Ccr.Model;
 
 /// <summary>Every history of the model, in several sizes and shapes, keeps the invariants and ends.</summary>

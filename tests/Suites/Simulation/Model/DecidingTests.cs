@@ -1,5 +1,3 @@
-using Xunit.Abstractions;
-
 namespace Ccr.Model;
 
 /// <summary>A database decides in place of the manager's log (docs/internals/adr/0012).</summary>

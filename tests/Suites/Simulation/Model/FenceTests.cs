@@ -1,5 +1,3 @@
-using Xunit.Abstractions;
-
 namespace Ccr.Model;
 
 /// <summary>The fence of a log in a shared store (ADR 0021).</summary>

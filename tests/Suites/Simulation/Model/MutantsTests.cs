@@ -1,5 +1,3 @@
-using Xunit.Abstractions;
-
 namespace Ccr.Model;
 
 /// <summary>Each seeded mistake of the protocol is found, by the invariant that speaks of it.</summary>

@@ -1,5 +1,3 @@
-using Xunit.Abstractions;
-
 namespace Ccr.Model;
 
 /// <summary>The one-phase commit of an only Server, with damage (SEM-5).</summary>

@@ -1,5 +1,3 @@
-using Xunit.Abstractions;
-
 namespace Ccr.Model;
 
 /// <summary>The release of responses after a direct commit (ADR 0038).</summary>

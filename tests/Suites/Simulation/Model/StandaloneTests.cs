@@ -1,5 +1,3 @@
-using Xunit.Abstractions;
-
 namespace Ccr.Model;
 
 /// <summary>Transactions without the log store, beside clones and released replicas (ADR 0031).</summary>

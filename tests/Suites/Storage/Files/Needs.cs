@@ -1,1 +1,1 @@
-[assembly: Needs("Linux", Namespace = "Ccr.Resources.Files.Tests")]
+[assembly: Needs(Prerequisites.LinuxOrWindows, Namespace = "Ccr.Resources.Files.Tests")]

@@ -87,7 +87,7 @@ public sealed class LogWriterTests : IDisposable
             _log.HoldForces();
             writer.Hand(0, [Note("slow", forced: true)]);
             Assert.True(_log.Forcing.Wait(Patience));
-            await Until.PassedAsync(TimeSpan.FromMilliseconds(80));
+            await Task.Delay(TimeSpan.FromMilliseconds(80));
             releasedMs = Environment.TickCount64;
             _log.LetForces();
             NextForced();

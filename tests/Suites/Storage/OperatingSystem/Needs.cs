@@ -1,1 +1,1 @@
-[assembly: Needs("Linux", Namespace = "Ccr.Os.Tests")]
+[assembly: Needs(Prerequisites.LinuxOrWindows, Namespace = "Ccr.Os.Tests")]

@@ -10,9 +10,9 @@ public sealed class FrameworkTests
     /// <summary>Here the pool never grows by itself, so the sample fails if the runner holds all threads.</summary>
     [Fact]
     public async Task The_runner_leaves_the_thread_pool_to_the_tests() => Assert.Matches(
-        "Failed: +0, Passed: +1,",
+        "Total: 1, Errors: 0, Failed: 0, Skipped: 0,",
         await RunAsync(
-            $"FullyQualifiedName~{nameof(Samples.Uses_the_pool)}", ("DOTNET_PROCESSOR_COUNT", "2"),
+            $"*.{nameof(Samples.Uses_the_pool)}", ("DOTNET_PROCESSOR_COUNT", "2"),
             ("DOTNET_ThreadPool_DisableStarvationDetection", "1"), ("DOTNET_HillClimbing_Disable", "1")));
 
     [Theory]
@@ -24,7 +24,7 @@ public sealed class FrameworkTests
     {
         (bool succeeded, string output) = await new Checkout(Repository.Root, ThisBuild.Artifacts).RunAsync(
         [
-            "dotnet", "test", "tests/Suites/Style", "--no-build", "--list-tests", "-nodeReuse:false",
+            "dotnet", "test", "tests/Suites/Style", "--no-build", "--list-tests",
             "-c", new DirectoryInfo(AppContext.BaseDirectory).Name, .. options,
         ]);
 
@@ -33,15 +33,14 @@ public sealed class FrameworkTests
         Assert.DoesNotContain($"Samples.{omitted}", output, StringComparison.Ordinal);
     }
 
-    private static async Task<string> RunAsync(string filter, params (string Name, string Value)[] variables)
+    private static async Task<string> RunAsync(string method, params (string Name, string Value)[] variables)
     {
-        using Process run = Process.Start(new ProcessStartInfo(
-            Environment.ProcessPath!,
-            [
-                "vstest", typeof(FrameworkTests).Assembly.Location, $"--TestCaseFilter:{filter}",
-                .. variables.Where(one => one.Value != "").Select(one => $"-e:{one.Name}={one.Value}"),
-            ])
-        { RedirectStandardOutput = true, Environment = { ["DOTNET_CLI_UI_LANGUAGE"] = "en" } })!;
+        ProcessStartInfo start = new(ThisBuild.Dotnet, [typeof(FrameworkTests).Assembly.Location, "-method", method])
+        {
+            RedirectStandardOutput = true,
+        };
+        Array.ForEach(variables, one => start.Environment[one.Name] = one.Value);
+        using Process run = Process.Start(start)!;
         try
         {
             return await run.StandardOutput.ReadToEndAsync().WaitAsync(TimeSpan.FromMinutes(2));

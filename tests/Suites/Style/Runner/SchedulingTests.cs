@@ -52,27 +52,27 @@ public sealed class SchedulingTests
     }
 
     [Theory]
-    [InlineData("Passed", "Passed", 0, 0)]
-    [InlineData("Passed", "Failed", 1, 1)]
-    [InlineData("Passed", "NotExecuted", 0, 0)]
-    [InlineData("Passed", null, 0, 1)] // the filter has missed it
-    [InlineData("Passed", "Passed", 1, 1)] // the process has crashed afterwards
+    [InlineData("Pass", "Pass", 0, 0)]
+    [InlineData("Pass", "Fail", 1, 1)]
+    [InlineData("Pass", "Skip", 0, 0)]
+    [InlineData("Pass", null, 0, 1)] // the filter has missed it
+    [InlineData("Pass", "Pass", 1, 1)] // the process has crashed afterwards
     public void A_class_has_passed_only_if_all_its_tests_have(string first, string? second, int exitCode, int failures)
     {
         DirectoryInfo results = Directory.CreateTempSubdirectory("ccr-results-");
         string files = Path.Combine(results.FullName, "job");
-        File.WriteAllText(files + ".trx", $"""
-            <TestRun>
-              <UnitTestResult testName="A.One(x: 1)" outcome="{first}" />
-              {(second is null ? "" : $"<UnitTestResult testName='A.Two' outcome='{second}' />")}
-            </TestRun>
+        File.WriteAllText(files + ".xml", $"""
+            <assemblies>
+              <test name="A.One(x: 1)" result="{first}" />
+              {(second is null ? "" : $"<test name='A.Two' result='{second}' />")}
+            </assemblies>
             """);
 
         JobResult result = JobResult.Read(JobOf(1), files, exitCode, TimeSpan.Zero);
 
         results.Delete(recursive: true);
         Assert.Equal(failures, result.Failures.Count);
-        Assert.Equal(second == "Passed" && exitCode == 0, result.PassedClasses.Count == 1);
+        Assert.Equal(second == "Pass" && exitCode == 0, result.PassedClasses.Count == 1);
     }
 
     private static Job JobOf(double cores) => new(

@@ -17,32 +17,29 @@ public sealed class SkipTests : IDisposable
     [Fact]
     public async Task A_missing_program_skips_its_tests_and_hides_no_other_failure()
     {
-        string results = Path.Combine(_directory.FullName, "results.trx");
+        string results = Path.Combine(_directory.FullName, "results.xml");
         ProcessStartInfo start = new(
-            Environment.ProcessPath!,
-            [
-                "vstest", typeof(SkipTests).Assembly.Location, "--TestCaseFilter:FullyQualifiedName~SkipTests+",
-                $"--logger:trx;LogFileName={results}",
-            ])
+            ThisBuild.Dotnet,
+            [typeof(SkipTests).Assembly.Location, "-noColor", "-class", "*.SkipTests+*", "-result-xml", results])
         {
             Environment = { ["PATH"] = _directory.FullName, [Variable] = "1" },
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
         using Process run = Process.Start(start)!;
-        await Task.WhenAll(run.StandardOutput.ReadToEndAsync(), run.StandardError.ReadToEndAsync());
+        string[] said = await Task.WhenAll(run.StandardOutput.ReadToEndAsync(), run.StandardError.ReadToEndAsync());
         await run.WaitForExitAsync();
 
+        Assert.Contains("Total: 3, Errors: 0, Failed: 1, Skipped: 2,", said[0], StringComparison.Ordinal);
         Assert.Equal(
             [
-                "Attribute: NotExecuted Needs git: sudo apt-get install git",
-                "Fails: Failed on purpose",
-                "Fixture: NotExecuted Needs git: sudo apt-get install git",
+                "Attribute: Skip Needs git: sudo apt-get install git",
+                "Fails: Fail on purpose",
+                "Fixture: Skip Needs git: sudo apt-get install git",
             ],
-            from result in XDocument.Load(results).Descendants()
-            where result.Name.LocalName == "UnitTestResult"
-            let message = result.Descendants().FirstOrDefault(e => e.Name.LocalName == "Message")?.Value
-            let line = $"{result.Attribute("testName")!.Value.Split('.')[^1]}: {result.Attribute("outcome")!.Value}"
+            from result in XDocument.Load(results).Descendants("test")
+            let message = (result.Element("reason") ?? result.Element("failure")?.Element("message"))?.Value
+            let line = $"{result.Attribute("name")!.Value.Split('.')[^1]}: {result.Attribute("result")!.Value}"
             orderby line
             select $"{line} {message}");
     }
@@ -68,8 +65,8 @@ public sealed class SkipTests : IDisposable
     {
         public string? Program { get; private set; }
 
-        public Task InitializeAsync() => Task.FromResult(Program = Prerequisites.Find("git"));
+        public async ValueTask InitializeAsync() => await Task.FromResult(Program = Prerequisites.Find("git"));
 
-        public Task DisposeAsync() => Task.FromResult(Program!.Length);
+        public async ValueTask DisposeAsync() => await Task.FromResult(Program!.Length);
     }
 }

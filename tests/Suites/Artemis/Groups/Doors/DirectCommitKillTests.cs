@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Ccr.Artemis.Processes.Support;
 using Ccr.Demo;
-using Xunit.Abstractions;
 
 namespace Ccr.Artemis.Groups.Doors;
 
@@ -57,7 +56,7 @@ public sealed class DirectCommitKillTests(ITestOutputHelper output)
             string held = Path.Combine(disk, CommitFailpoints.Held);
             await File.WriteAllTextAsync(Path.Combine(disk, step), "");
             await cluster.UntilAsync(() => File.Exists(held), $"a commit has reached {step}");
-            await Moment.AfterAsync(50); // a response that leaves too early must reach its client
+            await Task.Delay(50); // a response that leaves too early must reach its client
             await KillAsync(cluster, victim);
             File.Delete(held);
             await PowerOnAsync(cluster, victim);

@@ -39,7 +39,7 @@ public sealed class DoorTests
                 () => turns.Zip(before).All(one => one.First > one.Second + 2) || talks.Any(talk => talk.IsCompleted),
                 "every connection goes on");
             await Task.WhenAll(talks.Where(talk => talk.IsCompleted));
-            await Moment.AfterAsync(random.Next(1, 60));
+            await Task.Delay(random.Next(1, 60));
             await doored.KillAsync();
             await doored.RestartAsync();
         }
@@ -228,7 +228,7 @@ public sealed class DoorTests
             byte[] sent = RandomNumberGenerator.GetBytes(1_000);
             hash.AppendData(sent);
             await stream.WriteAsync(sent, CancellationToken.None);
-            await Moment.AfterAsync(10);
+            await Task.Delay(10);
         }
 
         stream.Socket.Shutdown(SocketShutdown.Send);

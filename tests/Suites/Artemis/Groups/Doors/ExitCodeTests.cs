@@ -22,14 +22,14 @@ public sealed class ExitCodeTests : IAsyncLifetime
 
     private Doored Group { get; } = new();
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         Up();
         await Group.UntilAsync(() => Count("listens") == 1, "the program listens");
         Assert.Equal("a", await Group.AskAsync("a"));
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _ = Group.Group.Server is { } server ? Signals.Send(server, Signals.Kill) : 0;
         await Group.DisposeAsync();

@@ -32,9 +32,10 @@ public sealed class ServiceEndTests : IAsyncLifetime
 
     private Doored Group { get; } = new();
 
-    public Task InitializeAsync() => File.WriteAllTextAsync(Path.Combine(Group.Work.Folder, "server.py"), Server);
+    public async ValueTask InitializeAsync() =>
+        await File.WriteAllTextAsync(Path.Combine(Group.Work.Folder, "server.py"), Server);
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _ = Group.Group.Server is { } server ? Signals.Send(server, Signals.Kill) : 0;
         await Group.DisposeAsync();

@@ -12,7 +12,7 @@ public sealed class ShopDemoTests
     {
         string demo = ThisBuild.OutputOf("Ccr.Demo", "ccr-demo.dll");
         string losses = Environment.GetEnvironmentVariable("CCR_ARTEMIS_MACHINES") ?? "2";
-        TestCommand command = new(Environment.ProcessPath!, demo, "artemis", "--losses", losses, "--json");
+        TestCommand command = new(ThisBuild.Dotnet, demo, "artemis", "--losses", losses, "--json");
         string json = (await command.RunAsync()).Output;
 
         JsonNode report = JsonNode.Parse(json)!;

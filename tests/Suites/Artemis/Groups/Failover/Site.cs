@@ -40,9 +40,9 @@ public sealed class Site : IAsyncLifetime
 
     private DebianMachine[] All => [Tokyo, Osaka, Kyoto];
 
-    public Task InitializeAsync() => Task.CompletedTask; // a skipped test must not boot anything
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask; // a skipped test must not boot anything
 
-    public Task DisposeAsync() => Task.WhenAll(All.Select(one => one.DisposeAsync().AsTask()));
+    public async ValueTask DisposeAsync() => await Task.WhenAll(All.Select(one => one.DisposeAsync().AsTask()));
 
     internal static IReadOnlyList<string> Fence(string page, string words) => ManualPage.PiecesOf(page)
         .First(piece => piece.Lines.Any(line => line.Contains(words, StringComparison.Ordinal))).Lines;

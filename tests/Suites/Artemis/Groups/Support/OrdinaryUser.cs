@@ -22,7 +22,7 @@ internal static class OrdinaryUser
                 ["PATH"] = "/usr/bin:/bin",
                 ["HOME"] = work.Folder,
                 ["SHELL"] = "/bin/sh",
-                ["DOTNET_ROOT"] = Path.GetDirectoryName(Environment.ProcessPath),
+                ["DOTNET_ROOT"] = Path.GetDirectoryName(ThisBuild.Dotnet),
             },
         })!;
 

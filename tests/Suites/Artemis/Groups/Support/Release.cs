@@ -19,7 +19,7 @@ internal sealed class Release
     /// <summary>The command that starts "ccrctl", "manager", "location" or "files".</summary>
     internal string[] CommandOf(string program) =>
     [
-        Environment.ProcessPath!,
+        ThisBuild.Dotnet,
         Path.Combine(_directory, program == "ccrctl"
             ? "Ccr.Ccrctl/release/ccrctl.dll"
             : $"Ccr.Services.{char.ToUpperInvariant(program[0])}{program[1..]}/release/ccr-{program}.dll"),

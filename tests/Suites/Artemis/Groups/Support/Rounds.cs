@@ -33,7 +33,7 @@ internal static class Rounds
     /// <summary>Kills all at once, at a random time: perhaps in the middle of a cut.</summary>
     internal static async Task KillAtOnceAsync(GroupFolder group, Random random)
     {
-        await Moment.AfterAsync(random.Next(50));
+        await Task.Delay(random.Next(50));
         _ = Signals.Send(group.Member!.Value, Signals.Kill);
         await Until.TrueAsync(() => group.Member is null, "the killed group is gone");
     }
@@ -41,7 +41,7 @@ internal static class Rounds
     /// <summary>In a random order: the others see it, and act on it, before they are killed too.</summary>
     internal static async Task KillOneByOneAsync(GroupFolder group, Random random)
     {
-        await Moment.AfterAsync(random.Next(50));
+        await Task.Delay(random.Next(50));
         while (group.Init is { } init)
         {
             int[] members = [.. ProcessTree.Below(init)];
@@ -49,7 +49,7 @@ internal static class Rounds
             foreach (int pid in members)
             {
                 _ = Signals.Send(pid, Signals.Kill);
-                await Moment.AfterAsync(random.Next(5));
+                await Task.Delay(random.Next(5));
             }
         }
     }

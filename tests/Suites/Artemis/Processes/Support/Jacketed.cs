@@ -100,7 +100,7 @@ internal sealed class Jacketed : IAsyncDisposable
             }
 
             Assert.True(tries < TakesMost, outcome.ToString());
-            await Moment.AfterAsync(2);
+            await Task.Delay(2);
         }
 
         throw new EndedEarlyException();

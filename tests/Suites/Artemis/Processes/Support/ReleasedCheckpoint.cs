@@ -104,7 +104,7 @@ internal sealed class ReleasedCheckpoint : IDisposable
                 ["BIN"] = AppContext.BaseDirectory,
                 ["ROOT"] = _root,
                 ["TMPDIR"] = "/var/tmp",
-                ["DOTNET_ROOT"] = Path.GetDirectoryName(Environment.ProcessPath),
+                ["DOTNET_ROOT"] = Path.GetDirectoryName(ThisBuild.Dotnet),
             },
         }.Start();
     }

@@ -71,7 +71,7 @@ internal sealed class Work : IDisposable
 
     /// <summary>Lets the program work for a part of the time that it took, drawn between two bounds.</summary>
     internal Task PartAsync(Random random, double least, double most) =>
-        Moment.AfterAsync((int)(TookMs / Times * (least + ((most - least) * random.NextDouble()))));
+        Task.Delay((int)(TookMs / Times * (least + ((most - least) * random.NextDouble()))));
 
     internal void Clear()
     {

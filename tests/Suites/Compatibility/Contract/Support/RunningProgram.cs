@@ -21,7 +21,7 @@ internal sealed class RunningProgram : IDisposable
         string program = Path.Combine(AppContext.BaseDirectory, command[0] + ".dll");
         _process = ServiceProcess.Start(
             [
-                "env", "-C", directory, $"NOTIFY_SOCKET={_log}.sock", .. variables, Environment.ProcessPath!, program,
+                "env", "-C", directory, $"NOTIFY_SOCKET={_log}.sock", .. variables, ThisBuild.Dotnet, program,
                 .. command[1..],
             ],
             null, _log);

@@ -37,7 +37,7 @@ public sealed class Asn1cFixture : IAsyncLifetime
     /// <summary>The vectors as asn1c prints their values (XER).</summary>
     internal string Printed { get; private set; } = "";
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         using ScratchFolder scratch = new();
         await BuildAsync(scratch);
@@ -56,7 +56,7 @@ public sealed class Asn1cFixture : IAsyncLifetime
         Printed = await Tool.RunAsync(scratch.Path, scratch["apdu-convert"], "-iber", "-oxer", "vectors");
     }
 
-    public Task DisposeAsync() => Task.CompletedTask;
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     // What asn1c 0.9.28 gets wrong itself is left out: it loses a last component behind a second extension marker
     // where additions stand between the two, and its DER spells out a default whose value is 0.

@@ -22,7 +22,7 @@ public sealed class ErlangFixture : IAsyncLifetime
     /// <summary>Random values of Erlang's.</summary>
     internal IReadOnlyList<(byte[] Octets, string Words)> Generated { get; private set; } = [];
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         using ScratchFolder scratch = new();
         scratch.CopyModules();
@@ -50,7 +50,7 @@ public sealed class ErlangFixture : IAsyncLifetime
         Generated = [.. Items.Read(scratch["generated"]).Chunk(2).Select(pair => (pair[0], Text(pair[1])))];
     }
 
-    public Task DisposeAsync() => Task.CompletedTask;
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     internal static byte[] Encode(Apdu apdu)
     {

@@ -3,7 +3,6 @@ using Ccr.Fuzz.Fuzzing;
 using Ccr.Fuzz.Targets;
 using Ccr.Protocol;
 using Ccr.Protocol.Ber;
-using Xunit.Abstractions;
 
 namespace Ccr.Fuzz.Properties;
 

@@ -1,7 +1,6 @@
 using System.Globalization;
 using Ccr.Fuzz.Fuzzing;
 using Ccr.Fuzz.Targets;
-using Xunit.Abstractions;
 
 namespace Ccr.Fuzz.Properties;
 

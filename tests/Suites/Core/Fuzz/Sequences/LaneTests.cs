@@ -2,7 +2,6 @@ using System.Globalization;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.TestSupport.Core;
-using Xunit.Abstractions;
 
 namespace Ccr.Fuzz.Sequences;
 

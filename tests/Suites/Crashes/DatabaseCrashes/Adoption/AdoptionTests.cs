@@ -28,7 +28,7 @@ public sealed class AdoptionTests : IAsyncLifetime
 
     private bool IsSettled => File.Exists(Path.Combine(Slot.Root, "settled"));
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _orders = await PostgreSqlParty.StartNewAsync("shop.orders", 10);
         _stock = await PostgreSqlParty.StartNewAsync("shop.stock", 10);
@@ -36,7 +36,7 @@ public sealed class AdoptionTests : IAsyncLifetime
         _neighbour = await StartAsync();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _dies.Dispose();
         _neighbour.Dispose();

@@ -1,6 +1,5 @@
 using Ccr.Databases.Testing;
 using Ccr.Protocol.Messages;
-using Xunit.Abstractions;
 
 namespace Ccr.DatabaseCrashes;
 
@@ -11,9 +10,9 @@ public sealed class FaultTests(ITestOutputHelper output) : IAsyncLifetime
     private const string Stock = "tokyo.stock";
     private TwoDatabases _two = null!;
 
-    public async Task InitializeAsync() => _two = await TwoDatabases.StartNewAsync();
+    public async ValueTask InitializeAsync() => _two = await TwoDatabases.StartNewAsync();
 
-    public async Task DisposeAsync() => await _two.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _two.DisposeAsync();
 
     /// <summary>SEM-9.</summary>
     [Theory]

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using Ccr.Databases.Testing;
-using Xunit.Abstractions;
 
 namespace Ccr.DatabaseCrashes;
 

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Ccr.Databases.Testing;
-using Xunit.Abstractions;
 
 namespace Ccr.DatabaseCrashes;
 

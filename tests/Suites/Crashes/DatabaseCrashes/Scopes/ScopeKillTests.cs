@@ -17,7 +17,7 @@ public sealed class ScopeKillTests : IAsyncLifetime
     private Wire _wire = null!;
     private AttackedApplication _application = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _node = NewNode();
         _orders = await PostgreSqlParty.StartNewAsync("tokyo.orders", 10);
@@ -30,7 +30,7 @@ public sealed class ScopeKillTests : IAsyncLifetime
         await _node.ReadyAsync(2);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _application.Dispose();
         await _wire.DisposeAsync();

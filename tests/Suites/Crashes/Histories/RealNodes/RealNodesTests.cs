@@ -6,7 +6,6 @@ using Ccr.Histories.ListAppend;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Files;
-using Xunit.Abstractions;
 
 namespace Ccr.Histories.Tests.RealNodes;
 

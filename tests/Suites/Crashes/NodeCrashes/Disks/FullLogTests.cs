@@ -1,7 +1,6 @@
 using System.Globalization;
 using Ccr.Client;
 using Ccr.Resources.Files;
-using Xunit.Abstractions;
 
 namespace Ccr.NodeCrashes;
 

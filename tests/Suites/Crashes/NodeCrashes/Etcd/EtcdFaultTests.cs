@@ -4,7 +4,6 @@ using System.Text.Json.Nodes;
 using Ccr.Ccrctl;
 using Ccr.Demo;
 using Ccr.Protocol.Messages;
-using Xunit.Abstractions;
 
 namespace Ccr.NodeCrashes;
 
@@ -150,7 +149,7 @@ public sealed class EtcdFaultTests(ITestOutputHelper output) : IDisposable
     private static Task ForAWhileAsync(Action fault)
     {
         fault();
-        return Until.PassedAsync(LongerThanLease);
+        return Task.Delay(LongerThanLease);
     }
 
     private Task CommitsAsync(Load load, string when)
@@ -162,7 +161,7 @@ public sealed class EtcdFaultTests(ITestOutputHelper output) : IDisposable
     private Task PollAsync(Func<Task<bool>> condition, string what) => Until.TrueAsync(
         async () =>
         {
-            await Until.PassedAsync(TimeSpan.FromMilliseconds(100)); // each look opens connections
+            await Task.Delay(TimeSpan.FromMilliseconds(100)); // each look opens connections
             return await condition();
         },
         () => $"{what}\n{string.Join('\n', _nodes.Nodes.Select(node => $"{node.Name}: {node.Manager.LastWords()}"))}",

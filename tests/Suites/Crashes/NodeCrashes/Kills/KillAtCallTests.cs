@@ -1,5 +1,3 @@
-using Xunit.Abstractions;
-
 namespace Ccr.NodeCrashes;
 
 /// <summary>kill -9 at the k-th write, force and send of scripted actions, for every k.</summary>

@@ -66,7 +66,7 @@ internal sealed class Chaos(AttackCluster cluster, Func<int> committed, int seed
             RefuseOwnEnd();
             await victim.KillAsync();
             Count(victim);
-            await Until.PassedAsync(TimeSpan.FromMilliseconds(Next(GapMsMax)));
+            await Task.Delay(TimeSpan.FromMilliseconds(Next(GapMsMax)));
             victim.Start();
             Give(victim);
             await WorkAsync(stop);
@@ -89,7 +89,7 @@ internal sealed class Chaos(AttackCluster cluster, Func<int> committed, int seed
         long began = Environment.TickCount64;
         while (committed() < before + CommitsBetween && Environment.TickCount64 - began < CommitsWaitMs && !stop())
         {
-            await Until.PassedAsync(TimeSpan.FromMilliseconds(10));
+            await Task.Delay(TimeSpan.FromMilliseconds(10));
         }
 
         await Until.TrueAsync(
@@ -102,7 +102,7 @@ internal sealed class Chaos(AttackCluster cluster, Func<int> committed, int seed
         while (!stop())
         {
             InDoubt.UnionWith(await cluster.InDoubtAsync());
-            await Until.PassedAsync(TimeSpan.FromMilliseconds(GapMsMax));
+            await Task.Delay(TimeSpan.FromMilliseconds(GapMsMax));
         }
     }
 
@@ -113,12 +113,12 @@ internal sealed class Chaos(AttackCluster cluster, Func<int> committed, int seed
             Service victim = Take();
             int pauseMs = PausesMs[Next(PausesMs.Length)];
             victim.Stop();
-            await Until.PassedAsync(TimeSpan.FromMilliseconds(pauseMs));
+            await Task.Delay(TimeSpan.FromMilliseconds(pauseMs));
             victim.Continue();
             Give(victim);
             Pauses++;
             LongPauses += pauseMs == PausesMs[^1] ? 1 : 0;
-            await Until.PassedAsync(TimeSpan.FromMilliseconds(Next(2 * GapMsMax)));
+            await Task.Delay(TimeSpan.FromMilliseconds(Next(2 * GapMsMax)));
         }
     }
 

@@ -55,7 +55,7 @@ internal sealed class LoadClient(
 
             if (told.Committed != true)
             {
-                await Until.PassedAsync(TimeSpan.FromMilliseconds(_random.Next(10, 120)));
+                await Task.Delay(TimeSpan.FromMilliseconds(_random.Next(10, 120)));
             }
         }
     }

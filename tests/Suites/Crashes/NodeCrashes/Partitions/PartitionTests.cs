@@ -1,5 +1,4 @@
 using System.Globalization;
-using Xunit.Abstractions;
 
 namespace Ccr.NodeCrashes;
 
@@ -68,11 +67,11 @@ public sealed class PartitionTests(ITestOutputHelper output)
             (string name, TimeSpan lasts, Action<Wire> begin) = Faults[i % Faults.Length];
             int committed = load.Committed;
             load.Start();
-            await Task.WhenAll(Until.PassedAsync(Before), Until.TrueAsync(
+            await Task.WhenAll(Task.Delay(Before), Until.TrueAsync(
                 () => Task.FromResult(load.Committed > committed), () => $"an action commits before: {name}",
                 HealedLimit));
             begin(wire);
-            await Until.PassedAsync(lasts);
+            await Task.Delay(lasts);
             int doubts = (await cluster.InDoubtAsync()).Count;
             wire.Heal();
             long healed = Environment.TickCount64;

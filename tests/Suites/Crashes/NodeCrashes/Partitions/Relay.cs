@@ -62,7 +62,7 @@ internal sealed class Relay : TcpProxy
     protected override Socket NewSocket(EndPoint target) => _newSocket();
 
     protected override Task HoldAsync(bool isRequest) =>
-        _faults.DelayMsMax > 0 ? Until.PassedAsync(_faults.NextDelay()) : Task.CompletedTask;
+        _faults.DelayMsMax > 0 ? Task.Delay(_faults.NextDelay()) : Task.CompletedTask;
 
     protected override Task CarryAsync(Connection connection)
     {

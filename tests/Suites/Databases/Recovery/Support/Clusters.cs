@@ -9,9 +9,9 @@ public sealed class Clusters : IAsyncLifetime
 
     public PostgreSqlCluster Cluster { get; private set; } = null!;
 
-    public async Task InitializeAsync() => Cluster = await NewAsync();
+    public async ValueTask InitializeAsync() => Cluster = await NewAsync();
 
-    public async Task DisposeAsync() => await Cluster.DisposeAsync();
+    public async ValueTask DisposeAsync() => await Cluster.DisposeAsync();
 
     /// <summary>A row that no other test has.</summary>
     public int NewRow() => Interlocked.Increment(ref _row);

@@ -35,7 +35,7 @@ public sealed class DecidedShop : IAsyncLifetime
 
     public IEnumerable<string> Log => _log;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         Orders = await PostgreSqlCluster.StartNewAsync();
         Stock = await PostgreSqlCluster.StartNewAsync();
@@ -49,7 +49,7 @@ public sealed class DecidedShop : IAsyncLifetime
         await DecidesAsync();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await Ccr.DisposeAsync();
         await _client.DisposeAsync();

@@ -32,7 +32,7 @@ public sealed class MixedFixture : IAsyncLifetime
 
     private string Statements => Path.Combine(Path.GetDirectoryName(Stock.LogFile)!, "statements");
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         Orders = await PostgreSqlCluster.StartNewAsync("log_statement=all");
         Stock = await MariaDbInstance.StartNewAsync("general-log=1", "general-log-file=../statements");
@@ -73,7 +73,7 @@ public sealed class MixedFixture : IAsyncLifetime
         await NothingPreparedAsync();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await Ccr.DisposeAsync();
         await _client.DisposeAsync();

@@ -33,7 +33,7 @@ public sealed class ScopeFixture : IAsyncLifetime
     /// <summary>What operators read.</summary>
     public IReadOnlyCollection<string> Log => _log;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         Orders = await PostgreSqlCluster.StartNewAsync("log_statement=all");
         Stock = await PostgreSqlCluster.StartNewAsync("log_statement=all");
@@ -115,7 +115,7 @@ public sealed class ScopeFixture : IAsyncLifetime
             new TransactionOptions { IsolationLevel = level, Timeout = timeout ?? TimeSpan.FromSeconds(60) },
             TransactionScopeAsyncFlowOption.Enabled);
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await Ccr.DisposeAsync();
         await Client.DisposeAsync();

@@ -42,7 +42,7 @@ public abstract class HealthTest(ITestOutputHelper output) : IDisposable
         string[] command =
         [
             "env", "-C", temporary, $"TMPDIR={temporary}", $"XDG_DATA_HOME={PathOf("share")}", .. variables,
-            Environment.ProcessPath!, Path.Combine(AppContext.BaseDirectory, program + ".dll"), .. arguments,
+            ThisBuild.Dotnet, Path.Combine(AppContext.BaseDirectory, program + ".dll"), .. arguments,
         ];
         _programs.Add(new Running(ServiceProcess.Start(command, null, log), log));
         return _programs[^1];

@@ -89,7 +89,7 @@ public sealed class Customers : IDisposable
         for (int customer = client; !_isStopping; customer = (customer + Clients) % 1_000)
         {
             await OrderOnceAsync(customer);
-            await Until.PassedAsync(TimeSpan.FromMilliseconds(200));
+            await Task.Delay(TimeSpan.FromMilliseconds(200));
         }
     }
 

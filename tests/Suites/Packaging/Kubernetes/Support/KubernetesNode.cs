@@ -23,9 +23,9 @@ public class KubernetesNode : IAsyncLifetime
         return Path.Combine(ThisBuild.Artifacts, "images", $"{image.Split('=')[0]}.tar");
     }
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_node is not null)
         {

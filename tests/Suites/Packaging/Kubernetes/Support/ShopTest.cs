@@ -1,5 +1,3 @@
-using Xunit.Abstractions;
-
 namespace Ccr.Kubernetes;
 
 /// <summary>Events in the sample's cluster, while customers order.</summary>

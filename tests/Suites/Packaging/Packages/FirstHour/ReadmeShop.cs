@@ -5,7 +5,7 @@ using Ccr.Demo;
 namespace Ccr.Packages.FirstHour;
 
 /// <summary>The README's project, made by its own commands and code. Only its two ports are free ones.</summary>
-public sealed class ReadmeShop : IAsyncLifetime, IDisposable
+public sealed class ReadmeShop : IAsyncLifetime
 {
     internal Newcomer User { get; } = new();
 
@@ -25,7 +25,7 @@ public sealed class ReadmeShop : IAsyncLifetime, IDisposable
     internal string Exports =>
         string.Join('\n', Runs.Split('\n').Where(line => line.StartsWith("export ", StringComparison.Ordinal)));
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         string[] blocks =
             [Manual.Commands(Manual.Readme, "./ccr pack"), Manual.Commands(Manual.Readme, "dotnet build")];
@@ -40,9 +40,11 @@ public sealed class ReadmeShop : IAsyncLifetime, IDisposable
         (Took, Runs) = (Stopwatch.GetElapsedTime(began), WithPorts(fences[1][1]));
     }
 
-    public Task DisposeAsync() => Task.CompletedTask;
-
-    public void Dispose() => User.Dispose();
+    public ValueTask DisposeAsync()
+    {
+        User.Dispose();
+        return ValueTask.CompletedTask;
+    }
 
     internal string WithPorts(string text) =>
         Regex.Replace(text, "544[12]", port => $"{(port.Value == "5441" ? OrdersPort : StockPort)}");

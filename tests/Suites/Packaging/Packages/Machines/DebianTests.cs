@@ -14,14 +14,14 @@ public sealed class DebianTests : IAsyncLifetime
     private ThrowawayMachine _machine = null!;
     private string _deb = "";
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _deb = Directory.GetFiles(await Checkout.PackAsync(Checkout.Programs), "*.deb").Single();
         _machine = await ThrowawayMachine.BootAsync();
         await _machine.RunAsync($"mount -t tmpfs none '{ThrowawayMachine.Dotnet}'");
     }
 
-    public Task DisposeAsync() => _machine?.DisposeAsync().AsTask() ?? Task.CompletedTask;
+    public async ValueTask DisposeAsync() => await _machine?.DisposeAsync().AsTask() ?? Task.CompletedTask;
 
     [Fact]
     public async Task It_installs_runs_three_services_upgrades_and_leaves_nothing_but_the_data()

@@ -6,7 +6,7 @@ namespace Ccr.Platforms.Support;
 /// A trimmed program that calls tests of the built suite Runtime. It names each test, so the trimmer keeps only what
 /// Ccr and those tests use.
 /// </summary>
-public sealed class TrimmedProgram : IAsyncLifetime, IDisposable
+public sealed class TrimmedProgram : IAsyncLifetime
 {
     private const string Text = """
         using System.Reflection;
@@ -55,7 +55,7 @@ public sealed class TrimmedProgram : IAsyncLifetime, IDisposable
 
         async Task EachRowAsync(MethodInfo test)
         {
-            foreach (object[] row in test.GetCustomAttributes<InlineDataAttribute>().SelectMany(a => a.GetData(test)))
+            foreach (object[] row in test.GetCustomAttributes<InlineDataAttribute>().Select(a => a.Data))
             {
                 Console.WriteLine($"{test.Name}({string.Join(", ", row)})");
                 await RunAsync(new ReplicationTests(servers, new Output()), tests => (Task)test.Invoke(tests, row));
@@ -69,8 +69,14 @@ public sealed class TrimmedProgram : IAsyncLifetime, IDisposable
             passed++;
         }
 
-        class Output : Xunit.Abstractions.ITestOutputHelper
+        class Output : ITestOutputHelper
         {
+            string ITestOutputHelper.Output => "";
+
+            public void Write(string text) => Console.Write(text);
+
+            public void Write(string format, params object[] values) => Console.Write(format, values);
+
             public void WriteLine(string line) => Console.WriteLine(line);
 
             public void WriteLine(string format, params object[] values) => Console.WriteLine(format, values);
@@ -79,7 +85,7 @@ public sealed class TrimmedProgram : IAsyncLifetime, IDisposable
 
     private readonly Newcomer _user = new();
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         // The runner may use a precompiled copy of the build, which the trimmer does not take.
         string built = $"{Checkout.Artifacts}/bin/Ccr.Runtime.Tests/{new DirectoryInfo(AppContext.BaseDirectory).Name}";
@@ -97,9 +103,11 @@ public sealed class TrimmedProgram : IAsyncLifetime, IDisposable
             $"{library} was not trimmed."));
     }
 
-    public Task DisposeAsync() => Task.CompletedTask;
-
-    public void Dispose() => _user.Dispose();
+    public ValueTask DisposeAsync()
+    {
+        _user.Dispose();
+        return ValueTask.CompletedTask;
+    }
 
     /// <summary>Returns what it prints. It has to succeed.</summary>
     internal Task<string> RunAsync(string arguments) => _user.In("app").RunAsync($"out/app {arguments}");

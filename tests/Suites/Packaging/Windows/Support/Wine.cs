@@ -20,9 +20,9 @@ public sealed class Wine : IAsyncLifetime, ICollectionFixture<Wine>
     /// <summary>The first process: services live as long as it does, and wine prints the event log there.</summary>
     public Running Machine { get; private set; } = null!;
 
-    public async Task InitializeAsync() => await Task.WhenAll(Published.MakeAsync(), InstallAsync());
+    public async ValueTask InitializeAsync() => await Task.WhenAll(Published.MakeAsync(), InstallAsync());
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await SwitchOffAsync();
         Directory.Delete(_prefix, recursive: true);

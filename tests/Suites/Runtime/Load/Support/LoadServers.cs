@@ -7,14 +7,14 @@ public sealed class LoadServers : IAsyncLifetime
 
     public MariaDbInstance MariaDb { get; private set; } = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         Task<MariaDbInstance> maria = MariaDbInstance.StartNewAsync();
         PostgreSql = await PostgreSqlCluster.StartNewAsync("max_connections=300");
         MariaDb = await maria;
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await PostgreSql.DisposeAsync();
         await MariaDb.DisposeAsync();

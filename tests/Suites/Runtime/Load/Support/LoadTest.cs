@@ -16,9 +16,9 @@ public abstract class LoadTest(LoadServers servers) : IAsyncLifetime
 
     protected Bank[] Banks { get; set; } = [];
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await (Ccr?.DisposeAsync() ?? default);
         Seen.Dispose();

@@ -1,5 +1,4 @@
 using Microsoft.AspNetCore.Http;
-using Xunit.Abstractions;
 
 namespace Ccr.Sidecar.Tests.Services;
 
@@ -15,7 +14,7 @@ public sealed class Chain : Deployment, ICollectionFixture<Chain>
 
     public DotNetApp Depot { get; private set; } = null!;
 
-    public override async Task InitializeAsync()
+    public override async ValueTask InitializeAsync()
     {
         await base.InitializeAsync();
         Depot = await StartDotNetAsync("depot", Serving("depot"));
@@ -37,7 +36,7 @@ public abstract class ChainTest(Chain chain, ITestOutputHelper output) : IAsyncL
 
     protected DotNetApp Depot => chain.Depot;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _logged = (Shop.Sidecar.Log.Length, Billing.Sidecar.Log.Length);
         foreach (App app in chain.Apps)
@@ -48,11 +47,11 @@ public abstract class ChainTest(Chain chain, ITestOutputHelper output) : IAsyncL
         }
     }
 
-    public Task DisposeAsync()
+    public ValueTask DisposeAsync()
     {
         output.WriteLine($"shop: {Shop.Sidecar.Log[_logged.Shop..]}");
         output.WriteLine($"billing: {Billing.Sidecar.Log[_logged.Billing..]}");
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
     /// <param name="name">"shop" or "till".</param>

@@ -14,10 +14,10 @@ public class Deployment : IAsyncLifetime
 
     public static string[] Calling(App service) => [$"Ccr:Services:{service.Name}={service.Url}"];
 
-    public virtual async Task InitializeAsync() =>
+    public virtual async ValueTask InitializeAsync() =>
         (_first, _second) = (await PostgreSqlCluster.StartNewAsync(), await PostgreSqlCluster.StartNewAsync());
 
-    public virtual async Task DisposeAsync()
+    public virtual async ValueTask DisposeAsync()
     {
         foreach (App app in Enumerable.Reverse(_apps))
         {

@@ -1,1 +1,0 @@
-return await InProcessRunner.RunAsync(args[0]);
