@@ -15,7 +15,14 @@ done
 
 # conda_file PROGRAM conda:PACKAGE: where that program is installed.
 conda_file() {
-  case $1 in */*) echo "$artifacts/conda/$1" ;; *) echo "$artifacts/conda/${2#conda:}/bin/$1" ;; esac
+  local package=${2#conda:}
+  case $1 in */*) echo "$artifacts/conda/$1" ;; *) echo "$artifacts/conda/${package%=*}/bin/$1" ;; esac
+}
+
+# on_path PROGRAM: a Node.js before 26 does not count, nor does its npm.
+on_path() {
+  case $1 in node | npm) [ "$(node -p 'parseInt(process.versions.node) >= 26' 2>&1)" = true ] || return 1 ;; esac
+  command -v "$1" >/dev/null 2>&1
 }
 
 # missing USER...: the rows of these users whose program or file is not there.
@@ -24,9 +31,8 @@ missing() {
   while read -r program package users; do
     case $program in '' | '#'*) continue ;; /*) [ -e "$program" ] && continue ;; esac
     case $package in conda:*) [ -e "$(conda_file "$program" "$package")" ] && continue ;; esac
-    command -v "$program" >/dev/null 2>&1 && continue
     for user in "$@"; do
-      case " $users " in *" $user "*) echo "$program $package" && break ;; esac
+      case " $users " in *" $user "*) on_path "$program" || echo "$program $package"; break ;; esac
     done
   done <eng/test-packages.txt
 }
@@ -80,7 +86,9 @@ install_debian() {
 # root installs a server under /var/cache, and the checkout gets a link.
 install_conda() {
   local package=${2#conda:} prefix
-  prefix=$(conda_file "$@") && prefix=${prefix%/bin/*}
+  prefix=$(conda_file "$@")
+  [ ! -e "$prefix" ] || return 0 # it came with another program of its package
+  prefix=${prefix%/bin/*}
   if [[ $1 == */* && $(id -u) == 0 ]]; then
     mkdir -p "$artifacts/conda" && rm -rf "$prefix" && ln -s "/var/cache/ccr-tests/${1%%/*}" "$prefix"
     [ ! -e "$artifacts/conda/$1" ] || return 0

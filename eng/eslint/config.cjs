@@ -1,4 +1,4 @@
-// For ./ccr lint javascript. ESLint 9 is the last version that runs on Debian 12's Node.js.
+// For ./ccr lint javascript.
 const js = require('@eslint/js');
 const globals = require('globals');
 

@@ -11,9 +11,6 @@ internal sealed record TestClass(string Group, string Name, Tier Tier)
 
     public IReadOnlyList<string> Methods { get; init; } = [];
 
-    /// <summary>Its source files and those of its base classes, relative to the root.</summary>
-    public IReadOnlyList<string> Files { get; init; } = [];
-
     /// <summary>Null unless this is a repetition on another platform.</summary>
     public Platform? Platform { get; init; }
 

@@ -37,8 +37,8 @@ internal sealed class TestRun(Checkout checkout, Options options)
             return 1;
         }
 
-        TestClass[] found =
-            [.. suites.SelectMany(suite => Discovery.Of(checkout.Root, suite, checkout.AssemblyOf(suite)))];
+        List<TestClass>[] listed = await Task.WhenAll(suites.Select(suite => ListedTest.ClassesAsync(checkout, suite)));
+        TestClass[] found = [.. listed.SelectMany(classes => classes)];
         List<Cost> all = Selection.WithRepetitions([.. found.Select(_table.Of)]);
         List<Cost> selected = WithoutPassed(Selection.Of(all, options, _parts));
         if (options.Lists || selected.Exists(row => row.Class.Tier == Tier.Long))

@@ -27,6 +27,7 @@ public static class Prerequisites
     private static readonly Lazy<Dictionary<string, string[]>> s_packages = new(() => ReadTable("test-packages.txt"));
     private static readonly Lazy<Dictionary<string, string[]>> s_names = new(() => ReadTable("package-names.txt"));
     private static readonly Lazy<bool> s_hasNamespaces = new(CanCreateNamespaces);
+    private static readonly Lazy<bool> s_hasNodeJs = new(HasNodeJs);
     private static readonly HashSet<string> s_reported = [];
 
     /// <summary>False on macOS, and under CCR_TEST_PORTABLE.</summary>
@@ -70,6 +71,12 @@ public static class Prerequisites
             {
                 File.AppendAllLines(needs, s_reported.Add(name) ? [name] : []); // ./ccr test checks the table with it
             }
+        }
+
+        if (name is "node" or "npm")
+        {
+            return (s_hasNodeJs.Value ? Search(name) : null)
+                ?? throw new MissingPrerequisiteException("Node.js 26", "install it, or micromamba for ./ccr");
         }
 
         if (package.StartsWith("conda:", StringComparison.Ordinal))
@@ -130,6 +137,11 @@ public static class Prerequisites
             throw new MissingPrerequisiteException("permission to create user namespaces", "sudo ./ccr test");
         }
     }
+
+    /// <summary>The same check as in eng/packages.sh. ./ccr puts conda-forge's Node.js on the PATH.</summary>
+    private static bool HasNodeJs() => Search("node") is { } node
+        && Process.RunAndCaptureText(node, ["-p", "parseInt(process.versions.node) >= 26"])
+            .StandardOutput.Trim() == "true";
 
     private static bool CanCreateNamespaces()
     {

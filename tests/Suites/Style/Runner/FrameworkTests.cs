@@ -63,8 +63,8 @@ public sealed class FrameworkTests
 
         [Fact]
         [Trait("Category", "Integration")]
-        public void Is_not_quick() => Assert.Contains(
-            Discovery.Of(Repository.Root, "Style", typeof(Samples).Assembly.Location),
+        public async Task Is_not_quick() => Assert.Contains(
+            await ListedTest.ClassesAsync(new Checkout(Repository.Root, ThisBuild.Artifacts), "Style"),
             found => found is { Group: "Style/Runner", Tier: Tier.Integration, Methods: [nameof(Is_not_quick)] }
                 && found.Name == typeof(Samples).FullName);
     }

@@ -1,6 +1,7 @@
 // Drives Wildboar's presentation and ACSE codecs for WildboarTests.
 //   codec.js aarq ARC          prints an AARQ of the partner ARC.3.1 in hexadecimal
 //   codec.js TYPE=HEX ...      decodes each PPDU, and prints one line about it
+// These codecs need asn1-ts 8. Their later versions depend on packages that are not on npm.
 const { BERElement, External, ObjectIdentifier } = require("asn1-ts");
 
 const acse = (type) => require(`@wildboar/acse/src/lib/modules/ACSE-1/${type}.ta`);

@@ -21,7 +21,7 @@ public sealed class DebianTests : IAsyncLifetime
         await _machine.RunAsync($"mount -t tmpfs none '{ThrowawayMachine.Dotnet}'");
     }
 
-    public async ValueTask DisposeAsync() => await _machine?.DisposeAsync().AsTask() ?? Task.CompletedTask;
+    public ValueTask DisposeAsync() => _machine?.DisposeAsync() ?? ValueTask.CompletedTask;
 
     [Fact]
     public async Task It_installs_runs_three_services_upgrades_and_leaves_nothing_but_the_data()
