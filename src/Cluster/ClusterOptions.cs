@@ -68,7 +68,10 @@ public sealed class ClusterOptions
         SettingsReader reader = new(
             section.AsEnumerable().Where(one => one.Key != section.Path),
             (shape with { RejectsOtherKeys = true }).At(section.Path));
-        reader.Report(wrong => throw new ArgumentException(wrong));
+        if (reader.Check() is [var wrong, ..])
+        {
+            throw new ArgumentException(wrong);
+        }
 
         // A single value comes from an argument or a variable, and so replaces the list of a file.
         string? urls = string.IsNullOrWhiteSpace(section.Value) ? Value(nameof(Etcd)) : section.Value;

@@ -1,6 +1,7 @@
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
+using Microsoft.Extensions.Logging;
 
 namespace Ccr.Artemis;
 
@@ -32,9 +33,9 @@ internal interface ICheckpointParticipant
 
     /// <summary>The program is about to be started or restarted on this node.</summary>
     /// <param name="restart">Null if it starts from the beginning.</param>
-    /// <param name="tell">Receives what the start is waiting for.</param>
+    /// <param name="notices">Receives what the start is waiting for.</param>
     /// <param name="cancellation">Cancels the start.</param>
-    Task StartingAsync(RestartRequest? restart, Action<string> tell, CancellationToken cancellation) =>
+    Task StartingAsync(RestartRequest? restart, ILogger notices, CancellationToken cancellation) =>
         Task.CompletedTask;
 
     /// <summary>A restart has chosen its checkpoint, and is about to restore the processes.</summary>

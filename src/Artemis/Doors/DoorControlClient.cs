@@ -2,6 +2,7 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Net.Sockets;
 using System.Threading.Channels;
+using Ccr.Common.Time;
 
 namespace Ccr.Artemis;
 
@@ -33,28 +34,33 @@ internal sealed class DoorControlClient : IDisposable
         CheckpointServerOptions options, Action<DoorMessage> told, CancellationToken cancellation)
     {
         Process? started = null;
+        Socket? socket = null;
         try
         {
-            while (true)
-            {
-                if (TryConnect(options.Folder) is { } socket)
-                {
-                    return new DoorControlClient(socket, told);
-                }
-
-                if (started is { HasExited: true } && options.Folder.Door is null)
-                {
-                    string said = await started.StandardError.ReadToEndAsync(cancellation).ConfigureAwait(false);
-                    throw new IOException($"The group's door process exited with {started.ExitCode}. {said}".Trim());
-                }
-
-                started ??= options.Folder.Door is null ? Start(options) : null; // else it is starting, or ending
-                await Task.Delay(PollInterval, options.Time, cancellation).ConfigureAwait(false);
-            }
+            await Poll.UntilAsync(TryReachAsync, PollInterval, options.Time, cancellation).ConfigureAwait(false);
+            return new DoorControlClient(socket!, told);
         }
         finally
         {
             started?.Dispose();
+        }
+
+        async ValueTask<bool> TryReachAsync()
+        {
+            socket = TryConnect(options.Folder);
+            if (socket is not null)
+            {
+                return true;
+            }
+
+            if (started is { HasExited: true } && options.Folder.Door is null)
+            {
+                string said = await started.StandardError.ReadToEndAsync(cancellation).ConfigureAwait(false);
+                throw new IOException($"The group's door process exited with {started.ExitCode}. {said}".Trim());
+            }
+
+            started ??= options.Folder.Door is null ? Start(options) : null; // else it is starting, or ending
+            return false;
         }
     }
 

@@ -1,4 +1,6 @@
 using Ccr.Client;
+using Ccr.Common.Time;
+using Microsoft.Extensions.Logging;
 
 namespace Ccr.Artemis;
 
@@ -37,11 +39,9 @@ internal sealed class DoorSupervisor(CheckpointServerOptions options, AsyncSigna
     /// <summary>Ends the door and removes the address that a former primary has left on this machine.</summary>
     internal static async Task RemoveLeftoversAsync(CheckpointServerOptions options, CancellationToken cancellation)
     {
-        while (options.Folder.Door is { } door && Libc.kill(door, Libc.SigKill) == 0)
-        {
-            await Task.Delay(TimeSpan.FromMilliseconds(10), options.Time, cancellation).ConfigureAwait(false);
-        }
-
+        await Poll.UntilAsync(
+            () => options.Folder.Door is not { } door || Libc.kill(door, Libc.SigKill) != 0,
+            TimeSpan.FromMilliseconds(10), options.Time, cancellation).ConfigureAwait(false);
         if (GroupSettings.Read(options.Folder)?.Address is { } address)
         {
             ServiceAddress.Parse(address).GiveUp();
@@ -49,7 +49,7 @@ internal sealed class DoorSupervisor(CheckpointServerOptions options, AsyncSigna
     }
 
     /// <inheritdoc/>
-    public Task StartingAsync(RestartRequest? restart, Action<string> tell, CancellationToken cancellation)
+    public Task StartingAsync(RestartRequest? restart, ILogger notices, CancellationToken cancellation)
     {
         if (restart is null)
         {

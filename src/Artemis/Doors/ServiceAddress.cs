@@ -168,10 +168,8 @@ internal sealed class ServiceAddress
         string[] words = ["address", verb, $"{this}/{(IsSix ? 128 : 32)}", "dev", _interface!.Name, .. more];
         try
         {
-            using Process ip = Process.Start(new ProcessStartInfo(program, words) { RedirectStandardError = true })!;
-            string said = ip.StandardError.ReadToEnd().Trim();
-            ip.WaitForExit();
-            return ip.ExitCode == 0 ? null : said;
+            ProcessTextOutput ip = Process.RunAndCaptureText(program, words);
+            return ip.ExitStatus.ExitCode == 0 ? null : ip.StandardError.Trim();
         }
         catch (Win32Exception missing)
         {

@@ -1,5 +1,8 @@
+using Ccr.Artemis.Storage;
 using Ccr.Client;
+using Ccr.Common.Utilities;
 using Ccr.Protocol.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Ccr.Artemis;
 
@@ -134,7 +137,7 @@ public sealed class CheckpointServer : IAsyncDisposable
     /// <param name="cancellation">Cancels the wait.</param>
     /// <exception cref="CheckpointFailedException">The program may not run on this node.</exception>
     public Task PrepareRunAsync(Action<string> tell, CancellationToken cancellation = default) =>
-        StartingAsync(null, tell, cancellation);
+        StartingAsync(null, new DelegateLogger(tell), cancellation);
 
     /// <summary>Restarts the program from a checkpoint.</summary>
     /// <param name="request">The checkpoint, and how to launch the program.</param>
@@ -144,7 +147,7 @@ public sealed class CheckpointServer : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(request);
         request = request with { WasStopped = _options.Folder.LastEnd == ProgramEnd.Stopped };
-        await StartingAsync(request, request.Tell, cancellation).ConfigureAwait(false);
+        await StartingAsync(request, request.Notices, cancellation).ConfigureAwait(false);
         return await new ProgramRestart(_options, _store, _jackets, request).RunAsync(cancellation)
             .ConfigureAwait(false);
     }
@@ -257,24 +260,24 @@ public sealed class CheckpointServer : IAsyncDisposable
         return true;
     }
 
-    private async Task StartingAsync(RestartRequest? restart, Action<string> tell, CancellationToken cancellation)
+    private async Task StartingAsync(RestartRequest? restart, ILogger notices, CancellationToken cancellation)
     {
         foreach (ICheckpointParticipant participant in _options.Participants)
         {
-            await participant.StartingAsync(restart, tell, cancellation).ConfigureAwait(false);
+            await participant.StartingAsync(restart, notices, cancellation).ConfigureAwait(false);
         }
 
         if (restart is not null && _doors is not null
             && _options.Folder is { LastEnd: ProgramEnd.Exited, HasEnded: false })
         {
-            tell(
+            notices.Tell(
                 "The program has exited by itself, and may exit again if its checkpoint was taken during its shutdown. "
                 + $"Use 'ccrctl artemis stop {_options.Folder.InShell}' to end a program that is to be resumed.");
         }
 
         if (restart is not null && BackupLag.Loss(_options.Folder, _store) is { } loss)
         {
-            tell(loss);
+            notices.Tell(loss);
         }
 
         (_options.Folder.MissedCheckpoint, _options.Folder.LastEnd) = (0, null);

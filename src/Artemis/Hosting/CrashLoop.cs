@@ -1,3 +1,5 @@
+using Ccr.Artemis.Storage;
+using Ccr.Common.Time;
 using Microsoft.Extensions.Logging;
 
 namespace Ccr.Artemis;
@@ -32,7 +34,7 @@ internal sealed partial class CrashLoop(GroupFolder folder, ILogger logger, Time
     /// Delays the attempt of a later 'up', twice as long after each crash. A paired backup gets the time to take over.
     /// The group is not served meanwhile, so 'artemis reset' works, and ends the wait.
     /// </summary>
-    internal async Task PauseAsync(Action<string> tell, CancellationToken cancellation)
+    internal async Task PauseAsync(ILogger notices, CancellationToken cancellation)
     {
         int doublings = Math.Clamp(folder.Exists ? folder.Crashes - GroupFolder.CrashesMax : -1, -1, DoublingsMax);
         if (doublings < 0 || folder.LastEnd is not null)
@@ -46,14 +48,12 @@ internal sealed partial class CrashLoop(GroupFolder folder, ILogger logger, Time
         TimeSpan left = pause - (time.GetUtcNow() - folder.LastCrashAt).Duration();
         if (left > FirstPause)
         {
-            tell($"The program of '{folder.Name}' keeps crashing. The next attempt is in {left.TotalSeconds:F0} s.");
+            notices.Tell(
+                $"The program of '{folder.Name}' keeps crashing. The next attempt is in {left.TotalSeconds:F0} s.");
         }
 
-        for (long began = time.GetTimestamp();
-            time.GetElapsedTime(began) < left && IsDetected && folder.LastEnd is null;)
-        {
-            await Task.Delay(FirstPause / 2, time, cancellation).ConfigureAwait(false);
-        }
+        await Poll.UntilAsync(() => !IsDetected || folder.LastEnd is not null, left, FirstPause / 2, time, cancellation)
+            .ConfigureAwait(false);
     }
 
     /// <summary>The program is about to be started or resumed.</summary>

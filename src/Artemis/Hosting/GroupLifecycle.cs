@@ -1,3 +1,5 @@
+using Ccr.Common.Time;
+
 namespace Ccr.Artemis;
 
 /// <summary>
@@ -50,10 +52,9 @@ internal sealed class GroupLifecycle(
         _exitCode = code;
 
         // A start script dies of SIGTERM at once, and the launcher does not wait for the server behind it.
-        while ((_hasTerminatedSeveral && options.Folder.AnyMember is not null) || !_partsEnded.IsCompleted)
-        {
-            await Task.Delay(PollInterval, options.Time).ConfigureAwait(false);
-        }
+        await Poll.UntilAsync(
+            () => (!_hasTerminatedSeveral || options.Folder.AnyMember is null) && _partsEnded.IsCompleted,
+            PollInterval, options.Time, CancellationToken.None).ConfigureAwait(false);
 
         int meaning = Planned == ProgramEnd.Exited && code == Terminated ? (_hasTerminatedSeveral ? 0 : code)
             : PartLimits.IsKilled(code) ? code
@@ -138,11 +139,19 @@ internal sealed class GroupLifecycle(
     }
 
     /// <summary>Waits for a trial restore that is under way. Any other obstacle rejects the switchover.</summary>
-    private async Task AwaitBackupAsync()
+    private Task AwaitBackupAsync()
     {
         long began = options.Time.GetTimestamp();
-        while ((backup?.Obstacles() ?? [new(StatusProblem.Backup, "The group has no backup.")]) is [_, ..] obstacles)
+        return Poll.UntilAsync(IsReady, StatusPublisher.Interval / 4, options.Time, CancellationToken.None);
+
+        bool IsReady()
         {
+            if ((backup?.Obstacles() ?? [new(StatusProblem.Backup, "The group has no backup.")])
+                is not [_, ..] obstacles)
+            {
+                return true;
+            }
+
             if (options.Time.GetElapsedTime(began) > TrialTimeout
                 || obstacles.Any(one => one.Kind is not (StatusProblem.Starting or StatusProblem.NoCheckpoint
                     or StatusProblem.Behind)))
@@ -151,7 +160,7 @@ internal sealed class GroupLifecycle(
                     $"'{Name}' keeps running here. {string.Join(' ', obstacles.Select(one => one.Text))}");
             }
 
-            await Task.Delay(StatusPublisher.Interval / 4, options.Time).ConfigureAwait(false);
+            return false;
         }
     }
 

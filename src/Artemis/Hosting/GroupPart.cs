@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Ccr.Artemis.Storage;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -154,7 +155,7 @@ internal sealed class GroupPart
         }
         catch (Exception failed) when (failed is CheckpointFailedException or IOException)
         {
-            _request.Tell(failed.Message);
+            _request.Notices.Tell(failed.Message);
             _program = Task.FromResult(1); // the home may count on it already: it leaves as one that has run
         }
         finally
@@ -216,9 +217,11 @@ internal sealed class GroupPart
         await UseBackupAsync(null, isWaiting: false).ConfigureAwait(false);
         await _home.DisposeAsync().ConfigureAwait(false);
         Task<int> program = _program ?? Task.FromResult(_exitCode);
-        if (await Task.WhenAny(program, Task.Delay(PartLimits.TellAfter, _time)).ConfigureAwait(false) != program)
+        await ((Task)program).WaitAsync(PartLimits.TellAfter, _time)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!program.IsCompleted)
         {
-            _request.Tell($"{why} This part continues alone, without checkpoints.");
+            _request.Notices.Tell($"{why} This part continues alone, without checkpoints.");
         }
 
         return await program.ConfigureAwait(false);
@@ -237,13 +240,14 @@ internal sealed class GroupPart
         _program = null;
         for (Task sent = _home.Forwarder!.LingerAsync(); !sent.IsCompleted && !_home.HasOrder();)
         {
-            await Task.WhenAny(sent, Task.Delay(PartLimits.PollInterval, _time)).ConfigureAwait(false);
+            await sent.WaitAsync(PartLimits.PollInterval, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         _home.State = _home.State with { Condition = PartCondition.Ended };
         if (!_home.IsLinked && !_home.HasOrder())
         {
-            _request.Tell($"The part has ended, and waits until {_request.Settings.Home} is reachable to report that.");
+            _request.Notices.Tell(
+                $"The part has ended, and waits until {_request.Settings.Home} is reachable to report that.");
         }
     }
 
@@ -260,7 +264,7 @@ internal sealed class GroupPart
                 At = own.Number,
                 ListsOthers = false,
                 AcceptsLoss = true, // the home's order does not say whether an operator is there to decide
-                Tell = _request.Tell,
+                Notices = _request.Notices,
                 Launch = launch => _program = WatchAsync(() => JacketFiles.Restart(Folder, launch)),
             };
             await _server.RestartAsync(request, cancellation).ConfigureAwait(false);
@@ -307,7 +311,8 @@ internal sealed class GroupPart
     {
         if (Folder.Part is null)
         {
-            _request.Tell($"{why}This part waits for a restart of '{Folder.Name}' on {_request.Settings.Home}.");
+            _request.Notices.Tell(
+                $"{why}This part waits for a restart of '{Folder.Name}' on {_request.Settings.Home}.");
         }
     }
 

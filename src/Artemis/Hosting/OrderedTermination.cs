@@ -1,3 +1,5 @@
+using Ccr.Common.Time;
+
 namespace Ccr.Artemis;
 
 /// <summary>
@@ -46,9 +48,12 @@ internal sealed class OrderedTermination
     internal int Count => _members.Count;
 
     /// <summary>The first signals are sent before it returns. It completes when all have got theirs.</summary>
-    internal async Task RunAsync(TimeProvider time)
+    internal Task RunAsync(TimeProvider time)
     {
-        for (long began = time.GetTimestamp(); ; await Task.Delay(PollInterval, time).ConfigureAwait(false))
+        long began = time.GetTimestamp();
+        return Poll.UntilAsync(SignalDue, PollInterval, time, CancellationToken.None);
+
+        bool SignalDue()
         {
             TimeSpan elapsed = time.GetElapsedTime(began);
             foreach (Member member in _members.Where(one => !one.IsSignalled && IsDue(one, elapsed)))
@@ -56,10 +61,7 @@ internal sealed class OrderedTermination
                 member.Signal();
             }
 
-            if (_members.TrueForAll(one => one.IsSignalled || one.HasEnded()))
-            {
-                return;
-            }
+            return _members.TrueForAll(one => one.IsSignalled || one.HasEnded());
         }
     }
 

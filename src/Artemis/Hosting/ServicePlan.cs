@@ -1,4 +1,8 @@
+using Ccr.Artemis.Storage;
 using Ccr.Client;
+using Ccr.Common.Time;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Ccr.Artemis;
 
@@ -26,11 +30,11 @@ internal sealed record ServicePlan(ServiceStep Step, GroupSettings Settings)
 
     /// <param name="folder">The group.</param>
     /// <param name="settings">From the command line, which names the same first backup on both nodes.</param>
-    /// <param name="tell">Receives what the call waits for.</param>
+    /// <param name="notices">Receives what the call waits for.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <exception cref="IOException">The group cannot be served.</exception>
     internal static async Task<ServicePlan> MakeAsync(
-        GroupFolder folder, GroupSettings settings, Action<string> tell, CancellationToken cancellation)
+        GroupFolder folder, GroupSettings settings, ILogger notices, CancellationToken cancellation)
     {
         folder.Claim().Dispose();
         await EndOrphanAsync(folder, cancellation).ConfigureAwait(false);
@@ -49,7 +53,7 @@ internal sealed record ServicePlan(ServiceStep Step, GroupSettings Settings)
         {
             Folder = folder,
             Settings = settings,
-            Node = await AwaitNodeAsync(layout, tell, cancellation).ConfigureAwait(false),
+            Node = await AwaitNodeAsync(layout, notices, cancellation).ConfigureAwait(false),
             ManagerSocket = layout.ManagerSocket,
             LocationSocket = layout.LocationSocket,
         };
@@ -63,7 +67,7 @@ internal sealed record ServicePlan(ServiceStep Step, GroupSettings Settings)
         }
 
         // Without a pairing, the witness cannot decide. This disk may be a replacement, so the other node comes first.
-        if (!isNamedBackup && !await AskPartnerAsync(options, tell, cancellation).ConfigureAwait(false))
+        if (!isNamedBackup && !await AskPartnerAsync(options, notices, cancellation).ConfigureAwait(false))
         {
             return new ServicePlan(step, settings);
         }
@@ -93,7 +97,7 @@ internal sealed record ServicePlan(ServiceStep Step, GroupSettings Settings)
         while (Provisional is { } options && !File.Exists(options.Folder.PairingFile))
         {
             await Task.Delay(ReviewInterval, options.Time, step.Token).ConfigureAwait(false);
-            if (!await PartnerQuery.HasProgramAsync(options, static _ => { }, step.Token).ConfigureAwait(false)
+            if (!await PartnerQuery.HasProgramAsync(options, NullLogger.Instance, step.Token).ConfigureAwait(false)
                 && !File.Exists(options.Folder.PairingFile))
             {
                 await step.CancelAsync().ConfigureAwait(false);
@@ -102,32 +106,35 @@ internal sealed record ServicePlan(ServiceStep Step, GroupSettings Settings)
     }
 
     /// <summary>After a reboot, the node may start at the same time as 'up'.</summary>
-    private static async Task<string> AwaitNodeAsync(
-        NodeLayout layout, Action<string> tell, CancellationToken cancellation)
+    private static Task<string> AwaitNodeAsync(
+        NodeLayout layout, ILogger notices, CancellationToken cancellation)
     {
         TimeProvider time = TimeProvider.System;
         long began = time.GetTimestamp();
-        for (bool hasTold = false; ; hasTold = true)
+        bool hasTold = false;
+        return Poll.RetryAsync(
+            () => GroupServer.NodeOfAsync(layout, cancellation), Retries, ReviewInterval / 4, time, cancellation);
+
+        bool Retries(Exception e)
         {
-            try
+            if (e is not CcrManagerLostException || time.GetElapsedTime(began) >= NodeTimeout)
             {
-                return await GroupServer.NodeOfAsync(layout, cancellation).ConfigureAwait(false);
-            }
-            catch (CcrManagerLostException lost) when (time.GetElapsedTime(began) < NodeTimeout)
-            {
-                if (!hasTold)
-                {
-                    tell($"Waiting up to {NodeTimeout.TotalSeconds:F0} s for this machine's node. {lost.Message}");
-                }
+                return false;
             }
 
-            await Task.Delay(ReviewInterval / 4, time, cancellation).ConfigureAwait(false);
+            if (!hasTold)
+            {
+                hasTold = true;
+                notices.Tell($"Waiting up to {NodeTimeout.TotalSeconds:F0} s for this machine's node. {e.Message}");
+            }
+
+            return true;
         }
     }
 
     /// <summary>Whether the other node has the program. The group's status shows the wait.</summary>
     private static async Task<bool> AskPartnerAsync(
-        CheckpointServerOptions options, Action<string> tell, CancellationToken cancellation)
+        CheckpointServerOptions options, ILogger notices, CancellationToken cancellation)
     {
         StatusProblem waiting = new(
             StatusProblem.Starting, $"The first start waits until it reaches 'up' on {options.Settings.Backup}.");
@@ -135,17 +142,13 @@ internal sealed record ServicePlan(ServiceStep Step, GroupSettings Settings)
         await using (status.ConfigureAwait(false))
         {
             status.Start(empty => empty with { Problems = [waiting] }, own => own);
-            return await PartnerQuery.HasProgramAsync(options, tell, cancellation).ConfigureAwait(false);
+            return await PartnerQuery.HasProgramAsync(options, notices, cancellation).ConfigureAwait(false);
         }
     }
 
     /// <summary>Behind a door, a program whose server was killed has done nothing that clients have seen.</summary>
-    private static async Task EndOrphanAsync(GroupFolder folder, CancellationToken cancellation)
-    {
-        while (folder.AnyMember is { } pid && GroupSettings.Read(folder) is { Doors.Count: > 0 }
-            && Libc.kill(pid, Libc.SigKill) == 0)
-        {
-            await Task.Delay(TimeSpan.FromMilliseconds(10), TimeProvider.System, cancellation).ConfigureAwait(false);
-        }
-    }
+    private static Task EndOrphanAsync(GroupFolder folder, CancellationToken cancellation) => Poll.UntilAsync(
+        () => folder.AnyMember is not { } pid || GroupSettings.Read(folder) is not { Doors.Count: > 0 }
+            || Libc.kill(pid, Libc.SigKill) != 0,
+        TimeSpan.FromMilliseconds(10), TimeProvider.System, cancellation);
 }

@@ -1,4 +1,5 @@
 using Ccr.Client;
+using Ccr.Common.Utilities;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Artemis;
@@ -66,8 +67,8 @@ internal sealed class AdoptedParts(
             {
                 Folder = folder,
                 Settings = settings with { Node = options.Settings.Node, Home = options.Node, Backup = null },
-                Log = Log,
-                Tell = Log,
+                Logger = new DelegateLogger(Log),
+                Notices = new DelegateLogger(Log),
             };
             await serve(request, _stopping.Token).ConfigureAwait(false);
         }

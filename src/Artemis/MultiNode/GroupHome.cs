@@ -1,4 +1,5 @@
 using Ccr.Client;
+using Ccr.Common.Time;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Transport;
@@ -167,8 +168,15 @@ internal sealed class GroupHome : ICheckpointParticipant, IRemoteParts, IAsyncDi
         _adopted.Serve(parts.Keys.Select(PartHistory.AdoptedPartOf).OfType<PartName>());
         long began = _options.Time.GetTimestamp();
         HashSet<string> told = [];
-        while (_membership.Absent is { Length: > 0 } absent)
+        await Poll.UntilAsync(AreAllThere, PartLimits.PollInterval, _options.Time, cancellation).ConfigureAwait(false);
+
+        bool AreAllThere()
         {
+            if (_membership.Absent is not { Length: > 0 } absent)
+            {
+                return true;
+            }
+
             if (_adopted.Failure is { } failure)
             {
                 throw new CheckpointFailedException(failure);
@@ -184,17 +192,15 @@ internal sealed class GroupHome : ICheckpointParticipant, IRemoteParts, IAsyncDi
                 _options.Events.RestartWaitsForPart(node, _options.Folder.Name, orElse);
             }
 
-            await Task.Delay(PartLimits.PollInterval, _options.Time, cancellation).ConfigureAwait(false);
+            return false;
         }
     }
 
     public async Task RestoredAsync(CancellationToken cancellation)
     {
         await _membership.Packets.Own.Arrived.WaitAsync(cancellation).ConfigureAwait(false);
-        while (!_membership.TryGo())
-        {
-            await Task.Delay(PartLimits.PollInterval, _options.Time, cancellation).ConfigureAwait(false);
-        }
+        await Poll.UntilAsync(_membership.TryGo, PartLimits.PollInterval, _options.Time, cancellation)
+            .ConfigureAwait(false);
     }
 
     /// <summary>
@@ -206,10 +212,9 @@ internal sealed class GroupHome : ICheckpointParticipant, IRemoteParts, IAsyncDi
         PartConnection[] parts =
             [.. _membership.Parts().OfType<PartConnection>().Where(one => PartHistory.AdoptedPartOf(one.Node) is null)];
         Array.ForEach(parts, part => part.Link.Say(new PartOrder(PartVerb.Terminate, "")));
-        while (!Array.TrueForAll(parts, part => part.IsGone))
-        {
-            await Task.Delay(PartLimits.PollInterval, _options.Time).ConfigureAwait(false);
-        }
+        await Poll.UntilAsync(
+            () => Array.TrueForAll(parts, part => part.IsGone), PartLimits.PollInterval, _options.Time,
+            CancellationToken.None).ConfigureAwait(false);
 
         if (_membership.Parts().Contains(null))
         {
@@ -234,13 +239,10 @@ internal sealed class GroupHome : ICheckpointParticipant, IRemoteParts, IAsyncDi
 
     public async ValueTask DisposeAsync()
     {
-        long began = _options.Time.GetTimestamp();
-        while (_membership is { IsOver: true, HasConnections: true }
-            && _options.Time.GetElapsedTime(began) < PartLimits.TellAfter)
-        {
-            // Until they have their last orders.
-            await Task.Delay(PartLimits.PollInterval, _options.Time).ConfigureAwait(false);
-        }
+        // The parts disconnect when they have their last orders.
+        await Poll.UntilAsync(
+            () => _membership is not { IsOver: true, HasConnections: true }, PartLimits.TellAfter,
+            PartLimits.PollInterval, _options.Time, CancellationToken.None).ConfigureAwait(false);
 
         await (_hasEndedByItself ? _adopted.Ended : Task.CompletedTask).ConfigureAwait(false); // they run on alone
         await _adopted.DisposeAsync().ConfigureAwait(false);

@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Ccr.Client;
+using Ccr.Common.Time;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -53,19 +54,13 @@ internal sealed class HomeClient(NodeLayout node, string server, PartState state
 
     /// <summary>Retries for some seconds, because the group may have only just been started.</summary>
     /// <exception cref="IOException">The home is not reached; the message says why.</exception>
-    internal async Task<FramedConnection> FindAsync(CancellationToken cancellation)
+    internal Task<FramedConnection> FindAsync(CancellationToken cancellation)
     {
-        for (long began = time.GetTimestamp(); ;)
-        {
-            try
-            {
-                return await ConnectAsync(cancellation).ConfigureAwait(false);
-            }
-            catch (IOException) when (time.GetElapsedTime(began) < PartLimits.PauseTimeout)
-            {
-                await Task.Delay(PartLimits.ReconnectDelay, time, cancellation).ConfigureAwait(false);
-            }
-        }
+        long began = time.GetTimestamp();
+        return Poll.RetryAsync(
+            () => ConnectAsync(cancellation),
+            e => e is IOException && time.GetElapsedTime(began) < PartLimits.PauseTimeout,
+            PartLimits.ReconnectDelay, time, cancellation);
     }
 
     private async Task<FramedConnection> ConnectAsync(CancellationToken cancellation)

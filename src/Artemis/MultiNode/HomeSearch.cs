@@ -1,5 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
 using Ccr.Client;
+using Ccr.Common.Time;
 using Ccr.Protocol.Messages;
 using Ccr.Transport;
 
@@ -23,27 +24,28 @@ internal static class HomeSearch
         NodeLayout node, GroupFolder folder, TimeProvider time, CancellationToken cancellation)
     {
         string[] nodes = node.Tls.Exists ? [.. node.Tls.TrustedNodes().Select(NameOf).OfType<string>().Distinct()] : [];
-        for (long began = time.GetTimestamp(); ;)
+        string[] homes = [];
+        string? unknown = null;
+        await Poll.UntilAsync(AskAllAsync, PartLimits.PauseTimeout, PartLimits.ReconnectDelay, time, cancellation)
+            .ConfigureAwait(false);
+        return homes switch
+        {
+            [var home] => home,
+            [] => throw new IOException(
+                $"The group '{folder.Name}' is not running here, nor with --listen on any trusted node that is "
+                + $"reachable. Start its first part, or specify its node with --at. {unknown}".TrimEnd()),
+            _ => throw new IOException(
+                $"A group '{folder.Name}' runs on {string.Join(" and ", homes)}. Choose one with --at."),
+        };
+
+        async ValueTask<bool> AskAllAsync()
         {
             Answer[] answers = await Task.WhenAll(
                 nodes.Select(other => AskAsync(node, GroupSettings.ServerNameOf(other, folder), cancellation)))
                 .ConfigureAwait(false);
-            string[] homes = [.. answers.Select(one => one.Home).OfType<string>().Order(StringComparer.Ordinal)];
-            if (homes.Length > 0)
-            {
-                return homes is [var home] ? home : throw new IOException(
-                    $"A group '{folder.Name}' runs on {string.Join(" and ", homes)}. Choose one with --at.");
-            }
-
-            string? unknown = answers.Select(one => one.WhyUnknown).OfType<string>().FirstOrDefault();
-            if (unknown is null || time.GetElapsedTime(began) >= PartLimits.PauseTimeout)
-            {
-                throw new IOException(
-                    $"The group '{folder.Name}' is not running here, nor with --listen on any trusted node that is "
-                    + $"reachable. Start its first part, or specify its node with --at. {unknown}".TrimEnd());
-            }
-
-            await Task.Delay(PartLimits.ReconnectDelay, time, cancellation).ConfigureAwait(false);
+            homes = [.. answers.Select(one => one.Home).OfType<string>().Order(StringComparer.Ordinal)];
+            unknown = answers.Select(one => one.WhyUnknown).OfType<string>().FirstOrDefault();
+            return homes.Length > 0 || unknown is null;
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Ccr.Common.Time;
 
 namespace Ccr.Artemis;
 
@@ -84,11 +85,9 @@ internal sealed class PacketForwarder : IDisposable
         long began = _time.GetTimestamp();
         return !_network.IsCompleted ? Task.CompletedTask : UntilStoppedAsync(async network =>
         {
-            while (network.IsClosing && _time.GetElapsedTime(began) < PartLimits.StepTimeout)
-            {
-                await Task.Delay(PartLimits.PollInterval, _time, _stopping.Token).ConfigureAwait(false);
-            }
-
+            await Poll.UntilAsync(
+                () => !network.IsClosing, PartLimits.StepTimeout - _time.GetElapsedTime(began), PartLimits.PollInterval,
+                _time, _stopping.Token).ConfigureAwait(false);
             await TakeAsync(network, DrainBatchesMax).ConfigureAwait(false);
         });
     }
@@ -146,18 +145,25 @@ internal sealed class PacketForwarder : IDisposable
     /// The kernel closes the connections of a program that is killed. Other parts must not hear of that, or they might
     /// end, and leave the group, instead of going back with it: this is disposed of as soon as the kill is known.
     /// </summary>
-    private async Task AwaitVerdictAsync()
+    private Task AwaitVerdictAsync()
     {
-        while (!_hasEndedWell && !FirstProcess.IsRunning(_folder))
+        return Poll.UntilAsync(HasVerdict, PartLimits.PollInterval, _time, _stopping.Token);
+
+        bool HasVerdict()
         {
+            if (_hasEndedWell || FirstProcess.IsRunning(_folder))
+            {
+                return true;
+            }
+
             if (FirstProcess.HasLeftOthers(_folder))
             {
                 _hasEndedWell = true;
-                return;
+                return true;
             }
 
             _flush();
-            await Task.Delay(PartLimits.PollInterval, _time, _stopping.Token).ConfigureAwait(false);
+            return false;
         }
     }
 }

@@ -1,3 +1,4 @@
+using Ccr.Common.Time;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Artemis;
@@ -30,20 +31,12 @@ internal sealed class PartHeartbeats(Func<PartConnection?[]> parts, TimeProvider
     /// <summary>
     /// Whether every part confirms soon that it and its manager run. Heartbeats already in flight do not count.
     /// </summary>
-    internal async Task<bool> AreWellAsync(CancellationToken cancellation)
+    internal Task<bool> AreWellAsync(CancellationToken cancellation)
     {
         long asked = time.GetTimestamp();
-        while (!parts().All(
-            one => one is not null && time.GetElapsedTime(asked, one.WellAt) > PartLimits.HeartbeatInterval))
-        {
-            if (time.GetElapsedTime(asked) > PartLimits.SilenceLimit)
-            {
-                return false;
-            }
-
-            await Task.Delay(PartLimits.PollInterval, time, cancellation).ConfigureAwait(false);
-        }
-
-        return true;
+        return Poll.UntilAsync(
+            () => parts().All(
+                one => one is not null && time.GetElapsedTime(asked, one.WellAt) > PartLimits.HeartbeatInterval),
+            PartLimits.SilenceLimit, PartLimits.PollInterval, time, cancellation);
     }
 }

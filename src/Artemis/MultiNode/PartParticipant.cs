@@ -1,4 +1,5 @@
 using Ccr.Client;
+using Ccr.Common.Time;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -24,17 +25,14 @@ internal sealed class PartParticipant(HomeClient line, string homeServer, TimePr
     /// </summary>
     public async Task<Refusal?> AddPartBranchesAsync(BranchContext branch, CancellationToken cancellation)
     {
-        for (long began = time.GetTimestamp(); line.BarrierOf(branch.Action) is null;)
+        if (!await Poll.UntilAsync(
+            () => line.BarrierOf(branch.Action) is not null, AnnouncementTimeout, TimeSpan.FromMilliseconds(1), time,
+            cancellation).ConfigureAwait(false))
         {
-            if (time.GetElapsedTime(began) >= AnnouncementTimeout)
-            {
-                return new Refusal(
-                    RefusalCode.NotPermitted,
-                    $"The part on {line.State.Node} takes checkpoints only with its whole group. Request them from "
-                    + $"{homeServer}.");
-            }
-
-            await Task.Delay(TimeSpan.FromMilliseconds(1), time, cancellation).ConfigureAwait(false);
+            return new Refusal(
+                RefusalCode.NotPermitted,
+                $"The part on {line.State.Node} takes checkpoints only with its whole group. Request them from "
+                + $"{homeServer}.");
         }
 
         return null;

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Ccr.Artemis;
 
@@ -16,15 +17,12 @@ internal sealed record PartRequest
     /// </summary>
     public IReadOnlyList<string> Command { get; init; } = [];
 
-    /// <summary>Receives log messages.</summary>
-    public Action<string> Log { get; init; } = static _ => { };
-
     /// <inheritdoc cref="CheckpointServerOptions.Logger"/>
     public ILogger? Logger { get; init; }
 
     /// <summary>Receives the messages that the user has to see.</summary>
-    public Action<string> Tell { get; init; } = static _ => { };
+    public ILogger Notices { get; init; } = NullLogger.Instance;
 
-    /// <summary>Writes to both <see cref="Logger"/> and <see cref="Log"/>.</summary>
-    internal ILogger Events => new DelegateLogger(Log, Logger);
+    /// <summary><see cref="Logger"/>, or one that discards everything.</summary>
+    internal ILogger Events => Logger ?? NullLogger.Instance;
 }

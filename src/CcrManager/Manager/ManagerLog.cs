@@ -220,11 +220,6 @@ internal static partial class ManagerLog
     [LoggerMessage(45, LogLevel.Warning, "{Line}")]
     public static partial void PartnerBranchEmpty(ILogger logger, string line);
 
-    /// <summary>Background work has failed with an unexpected error, and is repeated.</summary>
-    /// <remarks>Run <c>ccrctl check</c>. Do not restart for a single one.</remarks>
-    [LoggerMessage(46, LogLevel.Warning, "A background job has failed, and is repeated: {Job}. {Reason}")]
-    public static partial void JobFailed(ILogger logger, string job, string reason);
-
     /// <summary>A peer is linked, but new connections to one of its ports fail.</summary>
     /// <remarks>Run <c>ccrctl check</c>. Do not restart a node before it is corrected.</remarks>
     [LoggerMessage(1940, LogLevel.Warning, "A port of {Node} does not work. {Reason}")]

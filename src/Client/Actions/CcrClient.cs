@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Ccr.Client.Watching;
+using Ccr.Common.Utilities;
 using Ccr.Protocol;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -27,7 +28,7 @@ public sealed partial class CcrClient : IAsyncDisposable, ISessionEvents
     {
         _managerSocket = managerSocket;
         _options = options;
-        Lines = new LineLog(options.Log, options.LoggerFactory, "Ccr.Client");
+        Lines = new LineLog(new DelegateLogger(options.Log, options.LoggerFactory?.CreateLogger("Ccr.Client")));
         _acknowledge = new AcknowledgeQueue(options.AcknowledgeDelay, options.Time, CurrentSession);
         _leases = new LeasePool(SessionAsync);
         Proven = new ProvenDatabases(options.Time);
@@ -484,7 +485,7 @@ public sealed partial class CcrClient : IAsyncDisposable, ISessionEvents
         ManagerSession session = await LateRetry.RunAsync(
             async stop => await ManagerSession
                 .ConnectAsync(Host?.Socket ?? _managerSocket, hello, this, _options.Time, stop).ConfigureAwait(false),
-            () => Connecting.Pipeline(_options.ConnectAttempts, _options.Time, Lines.Warn), _disposing.Token)
+            () => Connecting.Pipeline(_options.ConnectAttempts, _options.Time, new(Lines.Warn)), _disposing.Token)
             .ConfigureAwait(false);
         Manager = session.Identity;
         return session;

@@ -4,16 +4,12 @@ using Microsoft.Extensions.Logging;
 
 namespace Ccr.Client;
 
-/// <summary>Gives lines for the operator to the program's delegate and to its logger, whichever it has.</summary>
-internal sealed partial class LineLog(Action<string>? log, ILoggerFactory? loggers, string category)
+/// <summary>Logs the library's events. Advice is logged once, and a logger's exception is ignored.</summary>
+internal sealed partial class LineLog(ILogger logger)
 {
     private const int SaidMax = 1_000;
 
-    private readonly ILogger? _logger = loggers?.CreateLogger(category);
     private readonly ConcurrentDictionary<string, bool> _said = new(StringComparer.Ordinal);
-
-    public LineLog(ILogger logger)
-        : this(null, null, "") => _logger = logger;
 
     public void Warn(string line) => Write(LogLevel.Warning, line);
 
@@ -27,18 +23,15 @@ internal sealed partial class LineLog(Action<string>? log, ILoggerFactory? logge
     public void WarnOutside(string kind, string line) => WriteOnce(LogLevel.Warning, line, kind);
 
     public void Write(LogLevel level, string line, string? outside = null) =>
-        Write(line, logger => ClientNotice(logger, level, line, outside));
+        Guarded(() => ClientNotice(logger, level, line, outside));
 
-    public void CallbackFailed(AtomicActionId action, Exception error) => Write(
-        $"{action} has committed, but a callback of AfterCommit failed. {error}",
-        logger => AfterCommitFailed(logger, error, action));
+    public void CallbackFailed(AtomicActionId action, Exception error) =>
+        Guarded(() => AfterCommitFailed(logger, error, action));
 
-    public void CallbacksSkipped(AtomicActionId action, string why) => Write(
-        $"The callbacks of AfterCommit in {action} do not run. {why}",
-        logger => AfterCommitSkipped(logger, action, why));
+    public void CallbacksSkipped(AtomicActionId action, string why) =>
+        Guarded(() => AfterCommitSkipped(logger, action, why));
 
-    /// <summary>Foreign code: what it throws decides about no action.</summary>
-    private void WriteOnce(LogLevel level, string line, string? outside = null)
+    public void WriteOnce(LogLevel level, string line, string? outside = null)
     {
         if (!_said.ContainsKey(line) && _said.Count < SaidMax && _said.TryAdd(line, true))
         {
@@ -46,16 +39,12 @@ internal sealed partial class LineLog(Action<string>? log, ILoggerFactory? logge
         }
     }
 
-    private void Write(string line, Action<ILogger> write)
+    /// <summary>A logger is foreign code: what it throws decides about no transaction.</summary>
+    private static void Guarded(Action write)
     {
         try
         {
-            if (_logger is not null)
-            {
-                write(_logger);
-            }
-
-            log?.Invoke(line);
+            write();
         }
         catch (Exception)
         {

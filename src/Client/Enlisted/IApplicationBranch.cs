@@ -104,7 +104,7 @@ internal interface ISessionBranch
     /// <summary>Has the database end the session, which stops a running statement and frees all locks.</summary>
     /// <param name="why">The error message for the application's statements.</param>
     /// <param name="log">Gets a failure.</param>
-    Task AbortAsync(string why, Action<string> log);
+    Task AbortAsync(string why, LineLog? log);
 
     /// <summary>True if the database says that the branch has written nothing, here or at a foreign server.</summary>
     ValueTask<bool> HasOnlyReadAsync(CancellationToken cancellation);

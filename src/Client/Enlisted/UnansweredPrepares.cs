@@ -1,3 +1,5 @@
+using Ccr.Common.Time;
+
 namespace Ccr.Client;
 
 /// <summary>
@@ -21,11 +23,16 @@ internal sealed class UnansweredPrepares
         using Deadline limit = new(timeout, time, cancellation);
         foreach (ISessionBranch branch in _branches.OfType<ISessionBranch>())
         {
-            while (!limit.Token.IsCancellationRequested
-                && await branch.IsStillPreparingAsync(limit.Token).ConfigureAwait(false))
+            try
             {
-                await Task.Delay(PollInterval, time, limit.Token)
-                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Poll.UntilAsync(
+                    async () => limit.Token.IsCancellationRequested
+                        || !await branch.IsStillPreparingAsync(limit.Token).ConfigureAwait(false),
+                    PollInterval, time, limit.Token).ConfigureAwait(false);
+            }
+            catch (OperationCanceledException) when (limit.Token.IsCancellationRequested)
+            {
+                return false;
             }
         }
 

@@ -32,7 +32,7 @@ internal sealed class BranchOrders(
         }
         else
         {
-            options.Log?.Invoke(
+            options.Lines.Warn(
                 $"{options.Name}: Begin for {slot.Context}, which is {slot.Stage} already; not answered.");
         }
     }
@@ -85,7 +85,7 @@ internal sealed class BranchOrders(
         {
             Refusal notYours = new(RefusalCode.NotMine,
                 $"{options.Name} prepared {context} for {context.Manager}; {session.Identity} cannot end it (SEM-3).");
-            options.Log?.Invoke(notYours.Text);
+            options.Lines.Warn(notYours.Text);
             Answer(session, new BranchRefused(options.Name, context.Action, context.Branch, notYours));
             return;
         }
@@ -254,7 +254,7 @@ internal sealed class BranchOrders(
         }
         catch (Exception e)
         {
-            options.Log?.Invoke($"{options.Name}: Prepare of {slot.Context} failed: {e}");
+            options.Lines.Warn($"{options.Name}: Prepare of {slot.Context} failed: {e}");
             await RollbackAsync(slot).ConfigureAwait(false);
             return BranchVote.Refuse(Why(e));
         }
@@ -269,7 +269,7 @@ internal sealed class BranchOrders(
         }
         catch (Exception e)
         {
-            options.Log?.Invoke($"{options.Name}: {name} of {slot.Context} failed: {e}");
+            options.Lines.Warn($"{options.Name}: {name} of {slot.Context} failed: {e}");
             return Why(e);
         }
     }

@@ -204,7 +204,7 @@ internal sealed class BranchWork : IBranchOwner
                 await _orders.ForgetAsync(slot).ConfigureAwait(false);
                 break;
             case NotMine:
-                _options.Log?.Invoke(
+                _options.Lines.Warn(
                     $"{_options.Name}: {session.Identity} says that {slot.Context} is not its own; it is held for "
                     + $"{slot.Context.Manager}.");
                 break;

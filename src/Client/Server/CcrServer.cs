@@ -63,8 +63,8 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
             throw new ArgumentException(limit.Text, nameof(options));
         }
 
-        LineLog lines = new(options.Log, options.LoggerFactory, "Ccr.Server");
-        return new CcrServer(options with { Log = lines.Warn }, resource);
+        // One log for the Server's life remembers what it has said once.
+        return new CcrServer(options with { Lines = options.Lines }, resource);
     }
 
     /// <summary>
@@ -153,7 +153,7 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
         // One that did not begin has a line of its own, and not one for each attempt.
         if (!_stopping.IsCancellationRequested && ReferenceEquals(Volatile.Read(ref _session), session))
         {
-            _options.Log?.Invoke($"{_options.Name}: the session with the manager ended: {reason}");
+            _options.Lines.Warn($"{_options.Name}: the session with the manager ended: {reason}");
         }
 
         _work.SessionLost(session);
@@ -194,7 +194,7 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
     {
         ResiliencePipeline connecting = Connecting.Pipeline(
             int.MaxValue, _options.Time, LogChanges("no session with the manager yet"), ClientLimits.ServerPauseMax);
-        Action<string> refused = LogChanges("the manager refused");
+        FailureLog refused = LogChanges("the manager refused");
         while (!_stopping.IsCancellationRequested)
         {
             try
@@ -216,7 +216,7 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
             }
             catch (CcrRefusedException e)
             {
-                refused(e.Message);
+                refused.Say(e.Message);
                 if (e.Refusal.Code is RefusalCode.NotPermitted or RefusalCode.ProtocolError
                     && _registered.TrySetException(e))
                 {
@@ -320,6 +320,6 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
         : _highest;
 
     /// <summary>It asks on and on: the same reason is logged once.</summary>
-    private Action<string> LogChanges(string what) =>
-        new FailureLog(reason => _options.Log?.Invoke($"{_options.Name}: {what}: {reason}")).Say;
+    private FailureLog LogChanges(string what) =>
+        new(reason => _options.Lines.Warn($"{_options.Name}: {what}: {reason}"));
 }

@@ -1,3 +1,4 @@
+using Ccr.Common.Utilities;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Microsoft.Extensions.Logging;
@@ -89,6 +90,13 @@ public sealed record CcrServerOptions
     /// <summary>The application's client, if it has one. Only a client may ask how a transaction has ended.</summary>
     internal CcrClient? Client { get; init; }
 
+    /// <summary>Writes to <see cref="Log"/> and <see cref="LoggerFactory"/>.</summary>
+    internal LineLog Lines
+    {
+        get => field ?? new(new DelegateLogger(Log, LoggerFactory?.CreateLogger("Ccr.Server")));
+        init;
+    }
+
     /// <summary>The log for warnings about the code of handlers.</summary>
-    internal LineLog Warnings { get => field ??= new(Log, LoggerFactory, "Ccr.Server"); init; }
+    internal LineLog Warnings { get => field ??= Lines; init; }
 }

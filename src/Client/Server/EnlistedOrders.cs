@@ -126,7 +126,7 @@ internal sealed class EnlistedOrders(CcrServerOptions options)
         }
         catch (Exception e)
         {
-            options.Log?.Invoke($"{options.Name}: a connection could not be released: {e}");
+            options.Lines.Warn($"{options.Name}: a connection could not be released: {e}");
         }
     }
 }

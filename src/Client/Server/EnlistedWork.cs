@@ -245,7 +245,7 @@ internal sealed class EnlistedWork(BranchContext context)
             }
             catch (Exception e)
             {
-                options.Log?.Invoke($"{options.Name}: the end of {enlisted.Branch.Branch} failed, and is left to the "
+                options.Lines.Warn($"{options.Name}: the end of {enlisted.Branch.Branch} failed, and is left to the "
                     + $"manager: {e}");
                 enlisted.Ended(BranchEnd.HandedOver);
             }
@@ -322,7 +322,7 @@ internal sealed class EnlistedWork(BranchContext context)
         await over.WaitAsync(CancellationTimeout, options.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!over.IsCompleted && branch is ISessionBranch session)
         {
-            await session.AbortAsync(RolledBack, options.Warnings.Warn).ConfigureAwait(false);
+            await session.AbortAsync(RolledBack, options.Warnings).ConfigureAwait(false);
         }
 
         await over.ConfigureAwait(false);

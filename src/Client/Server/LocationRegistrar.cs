@@ -33,9 +33,9 @@ internal sealed class LocationRegistrar
     private async Task RunAsync()
     {
         ResiliencePipeline connecting = Connecting.Pipeline(
-            int.MaxValue, _options.Time, failed: null, ClientLimits.ServerPauseMax);
+            int.MaxValue, _options.Time, failures: null, ClientLimits.ServerPauseMax);
         FailureLog failures =
-            new(why => _options.Log?.Invoke($"{_options.Name}: not registered with the Location Server now: {why}"));
+            new(why => _options.Lines.Warn($"{_options.Name}: not registered with the Location Server now: {why}"));
         while (!_stopping.IsCancellationRequested)
         {
             try

@@ -27,7 +27,7 @@ internal sealed class RetryForever(CcrServerOptions options, CancellationToken s
             }
             catch (Exception e)
             {
-                options.Log?.Invoke($"{options.Name}: {name} of {slot.Context} failed and is retried: {e}");
+                options.Lines.Warn($"{options.Name}: {name} of {slot.Context} failed and is retried: {e}");
             }
 
             try

@@ -8,7 +8,7 @@ internal static class Connecting
 {
     /// <summary>Exponential pauses with jitter, as many attempts as told; the last failure is thrown.</summary>
     public static ResiliencePipeline Pipeline(
-        int attempts, TimeProvider time, Action<string>? failed, TimeSpan? pauseMax = null)
+        int attempts, TimeProvider time, FailureLog? failures, TimeSpan? pauseMax = null)
     {
         if (attempts <= 1)
         {
@@ -25,7 +25,7 @@ internal static class Connecting
             MaxDelay = pauseMax ?? ClientLimits.PauseMax,
             OnRetry = arguments =>
             {
-                failed?.Invoke(arguments.Outcome.Exception?.Message ?? "");
+                failures?.Say(arguments.Outcome.Exception?.Message ?? "");
                 return default;
             },
         };

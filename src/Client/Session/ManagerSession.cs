@@ -1,4 +1,4 @@
-using System.Collections.Concurrent;
+using Ccr.Common.Transport;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -14,7 +14,7 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
 {
     private readonly ISessionEvents _events;
     private readonly DeferredEnlists _quiet;
-    private readonly ConcurrentDictionary<long, TaskCompletionSource<SessionMessage>> _pending = new();
+    private readonly PendingRequests<SessionMessage> _pending = new(static reason => new SessionLostException(reason));
     private readonly TaskCompletionSource<ManagerIdentity> _welcome =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -22,7 +22,6 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
     private FramedConnection _connection = null!;
     private ManagerIdentity? _identity;
     private string? _lostReason;
-    private long _references;
 
     private ManagerSession(ISessionEvents events, DeferredEnlists quiet) => (_events, _quiet) = (events, quiet);
 
@@ -87,7 +86,7 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
         RefusalCode.ProtocolError, $"{welcome.Identity.Node} runs a release before 0.6.0. Upgrade the node first.");
 
     /// <summary>A number for the next request.</summary>
-    public long NextReference() => Interlocked.Increment(ref _references);
+    public long NextReference() => _pending.NextReference();
 
     /// <summary>Puts a message into the out buffer.</summary>
     public void Send(SessionMessage message) => _connection?.Send(message);
@@ -109,15 +108,9 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
         where TRequest : SessionMessage, IReferenceMessage
     {
         _ = request.Checked();
-        TaskCompletionSource<SessionMessage> pending = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        _pending[request.Reference] = pending;
+        TaskCompletionSource<SessionMessage> pending = _pending.Add(request.Reference);
         _connection.Send<SessionMessage>(request);
         _connection.Flush();
-        if (Volatile.Read(ref _lostReason) is string reason)
-        {
-            pending.TrySetException(new SessionLostException(reason)); // it ended before the request was noted
-        }
-
         SessionMessage answer;
         try
         {
@@ -132,9 +125,7 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
     }
 
     /// <summary>Gives an answer that came without its reference to the request that waits for it.</summary>
-    public bool TryAnswer(long reference, SessionMessage answer) =>
-        _pending.TryRemove(reference, out TaskCompletionSource<SessionMessage>? pending)
-        && pending.TrySetResult(answer);
+    public bool TryAnswer(long reference, SessionMessage answer) => _pending.TryAnswer(reference, answer);
 
     /// <inheritdoc/>
     void IFrameSink.OnOpened(FramedConnection connection) => _connection = connection; // may come before Start returns
@@ -156,7 +147,7 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
         }
 
         if (message is IReferenceMessage { Reference: not 0 and long reference } and not (AskHealth or AskOpen)
-            && _pending.TryRemove(reference, out TaskCompletionSource<SessionMessage>? pending))
+            && _pending.TryTake(reference, out TaskCompletionSource<SessionMessage>? pending))
         {
             _events.OnAnswer(this, message);
             if (pending.TrySetResult(message))
@@ -177,12 +168,7 @@ internal sealed class ManagerSession : IFrameSink, IAsyncDisposable
         Volatile.Write(ref _lostReason, reason);
         _welcome.TrySetException(new IOException($"The manager ended the session before it began: {reason}"));
         _events.OnLost(this, reason);
-        foreach ((long reference, TaskCompletionSource<SessionMessage> pending) in _pending)
-        {
-            _pending.TryRemove(reference, out _);
-            pending.TrySetException(new SessionLostException(reason));
-        }
-
+        _pending.Close(reason);
         _lost.TrySetResult();
     }
 

@@ -1,4 +1,5 @@
 using Ccr.CcrManager;
+using Ccr.Common.Time;
 using Ccr.Protocol;
 
 namespace Ccr.Clustering;
@@ -14,23 +15,14 @@ internal sealed partial class ClusterStore
     /// <summary>A node waits for the lease of its last run. etcd extends all leases after an election.</summary>
     private async Task<ISlot?> ClaimNameAsync(CancellationToken cancel)
     {
-        for (long since = Cluster.Time.GetTimestamp(); ;)
-        {
-            if (await Task.Run(TryClaimName, cancel).ConfigureAwait(false) is { } slot)
-            {
-                return slot;
-            }
-
-            if (Cluster.Time.GetElapsedTime(since) > Cluster.Lease * 4)
-            {
-                throw new IOException(
-                    $"{Member.Name} is already running in the cluster {Cluster.Options.Name}. Stop that node, or give "
-                    + "this one another name.",
-                    new TimeoutException()); // that can pass, so the service is started again
-            }
-
-            await Task.Delay(ClaimPause, cancel).ConfigureAwait(false);
-        }
+        ISlot? slot = null;
+        await Poll.UntilAsync(
+            async () => (slot = await Task.Run(TryClaimName, cancel).ConfigureAwait(false)) is not null,
+            Cluster.Lease * 4, ClaimPause, Cluster.Time, cancel).ConfigureAwait(false);
+        return slot ?? throw new IOException(
+            $"{Member.Name} is already running in the cluster {Cluster.Options.Name}. Stop that node, or give "
+            + "this one another name.",
+            new TimeoutException()); // that can pass, so the service is started again
     }
 
     /// <summary>A deputy has to give the name back at once. Null while another process is the node itself.</summary>

@@ -40,7 +40,8 @@ internal sealed record EtcdPosition(string Origin, long Revision, SlotHead Head)
 
     /// <summary>Null without a file, or for one that a crash has left empty.</summary>
     private static EtcdPosition? Read(NodeLayout layout) => File.Exists(PathOf(layout))
-        && Transport.NodeFiles.ReadText(PathOf(layout)).TrimEnd().Split(' ', 4) is ["1", var origin, var at, var head]
+        && Encoding.UTF8.GetString(Transport.NodeFiles.ReadBytes(PathOf(layout))).TrimEnd().Split(' ', 4)
+            is ["1", var origin, var at, var head]
         && long.TryParse(at, CultureInfo.InvariantCulture, out long revision) && SlotHead.Parse(head) is { } parsed
             ? new EtcdPosition(origin, revision, parsed)
             : null;

@@ -1,4 +1,5 @@
 using System.Reflection;
+using Microsoft.Extensions.Logging;
 
 namespace Ccr.Client;
 
@@ -31,8 +32,8 @@ internal static class NameTable
         return rows[^1];
     }
 
-    /// <summary>Logs each row whose library is loaded, and lacks a member or has an untested version.</summary>
-    public static void Report(IEnumerable<LibraryUse> rows, Action<string> warn, Action<string> inform)
+    /// <summary>The problem of each row whose loaded library lacks a member or has an untested version.</summary>
+    public static IEnumerable<(LogLevel Level, string Text)> Problems(IEnumerable<LibraryUse> rows)
     {
         ILookup<string?, Assembly> loaded = AppDomain.CurrentDomain.GetAssemblies().ToLookup(one => one.GetName().Name);
         foreach (LibraryUse use in rows)
@@ -41,7 +42,7 @@ internal static class NameTable
             {
                 if (use.ProblemIn(library) is { } problem)
                 {
-                    (use.IsTestedWith(library) ? warn : inform)(problem);
+                    yield return (use.IsTestedWith(library) ? LogLevel.Warning : LogLevel.Information, problem);
                     break; // a driver can be loaded twice
                 }
             }

@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace Ccr.Client.Settings;
 
 /// <summary>Reads a file, a pipe or a device that a user has named, up to a limit.</summary>
@@ -46,19 +44,4 @@ internal static class LimitedInput
     /// <summary>The error message for input that exceeds the limit.</summary>
     public static string TooLarge(string what, int limit) =>
         $"{what} has more than {(limit < 1 << 20 ? $"{limit >> 10} KiB" : $"{limit >> 20} MiB")}, which is the limit.";
-
-    /// <summary>
-    /// Decodes text as editors and shells save it: UTF-8 or UTF-16, with or without a byte-order mark.
-    /// </summary>
-    public static string TextOf(byte[] saved)
-    {
-        Encoding withoutMark = saved switch
-        {
-            [not 0, 0, ..] => Encoding.Unicode,
-            [0, not 0, ..] => Encoding.BigEndianUnicode,
-            _ => Encoding.UTF8,
-        };
-        using StreamReader text = new(new MemoryStream(saved), withoutMark, detectEncodingFromByteOrderMarks: true);
-        return text.ReadToEnd();
-    }
 }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using Ccr.Protocol;
 using Ccr.Transport;
 
@@ -149,7 +150,7 @@ public sealed class NodeLayout
     {
         try
         {
-            string line = NodeFiles.ReadText(path).Trim();
+            string line = Encoding.UTF8.GetString(NodeFiles.ReadBytes(path)).Trim();
             return line.Length == 0 ? null : line;
         }
         catch (Exception absent) when (absent is FileNotFoundException or DirectoryNotFoundException)

@@ -1,7 +1,9 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Ccr.Common.Utilities;
 using Ccr.Protocol;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Ccr.Client.Settings;
 
@@ -37,28 +39,26 @@ internal sealed partial class SettingsReader
     /// <summary>The same settings, with values in the form that the binder and the options expect.</summary>
     public Dictionary<string, string?> Values { get; } = new(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Rejects values that cannot be read, and warns of settings that are ignored.</summary>
-    /// <param name="warn">Takes each warning.</param>
+    private DelegateLogger Warnings => new(_warnings.Add);
+
+    /// <summary>Rejects values that cannot be read, and returns a warning for each setting that is ignored.</summary>
     /// <param name="isUsed">Returns false for a path that nothing binds. A wrong value there is only a warning.</param>
     /// <exception cref="InvalidOperationException">
     /// A value is invalid. The binder throws the same type, but this message shows the correct form.
     /// </exception>
-    public void Report(Action<string> warn, Func<string, bool>? isUsed = null)
+    public List<string> Check(Func<string, bool>? isUsed = null)
     {
         if (_errors.Find(error => isUsed?.Invoke(error.Path) ?? true).Text is { } text)
         {
             throw new InvalidOperationException(Printable.Of(text), new FormatException());
         }
 
-        foreach (string warning in _errors.Select(error => error.Text).Concat(_warnings))
-        {
-            warn(Printable.Of(warning));
-        }
+        return [.. _errors.Select(error => error.Text).Concat(_warnings).Select(text => Printable.Of(text))];
     }
 
-    /// <summary>Logs each warning.</summary>
-    public static Action<string> LogTo(ILogger? logger) =>
-        logger is null ? (static _ => { }) : warning => SettingDoubtful(logger, warning);
+    /// <summary>Like <see cref="Check"/>, but logs the warnings.</summary>
+    public void Report(ILogger? logger, Func<string, bool>? isUsed = null) =>
+        Check(isUsed).ForEach(warning => SettingDoubtful(logger ?? NullLogger.Instance, warning));
 
     private void Read(Node node, string path, SettingShape shape, string parent)
     {
@@ -163,9 +163,9 @@ internal sealed partial class SettingsReader
 
         return type == typeof(int) ? NumberOf(node, text, int.MaxValue)
             : type == typeof(long) ? NumberOf(node, text, long.MaxValue)
-            : map.Length > 0 ? (Is(map, "Peers") ? TypedAddress.Peer(text, node.Path, _warnings.Add) : text)
-            : Is(node.Key, "Host") ? TypedAddress.Host(text, node.Path, _warnings.Add)
-            : PathName().IsMatch(node.Key) ? TypedPath.Expand(text, node.Path, _warnings.Add)
+            : map.Length > 0 ? (Is(map, "Peers") ? TypedAddress.Peer(text, node.Path, Warnings) : text)
+            : Is(node.Key, "Host") ? TypedAddress.Host(text, node.Path, Warnings)
+            : PathName().IsMatch(node.Key) ? TypedPath.Expand(text, node.Path, Warnings)
             : text;
     }
 
@@ -206,7 +206,7 @@ internal sealed partial class SettingsReader
     /// <summary>An application's setting is ignored, or is not read as it was typed.</summary>
     /// <remarks>Correct the key that it names. Do not assume that it is in force.</remarks>
     [LoggerMessage(1011, LogLevel.Warning, "{Warning}")]
-    private static partial void SettingDoubtful(ILogger logger, string warning);
+    internal static partial void SettingDoubtful(ILogger logger, string warning);
 
     [GeneratedRegex("Ms(Min|Max)?$", RegexOptions.IgnoreCase)]
     private static partial Regex DurationName();

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.RegularExpressions;
+using Microsoft.Extensions.Logging;
 
 namespace Ccr.Client.Settings;
 
@@ -13,14 +14,16 @@ internal static partial class TypedAddress
     /// <summary>The host alone, without a scheme, a port or brackets.</summary>
     /// <param name="typed">The value.</param>
     /// <param name="setting">The name of the setting or option, for the warning.</param>
-    /// <param name="warn">Called when a part of the value is ignored.</param>
-    public static string Host(string typed, string setting, Action<string> warn)
+    /// <param name="logger">Gets a warning when a part of the value is ignored.</param>
+    public static string Host(string typed, string setting, ILogger logger)
     {
         string bare = WithoutScheme(typed);
         string host = HostAndPort().Match(bare) is { Success: true } both ? both.Groups[1].Value : bare;
         if (host != typed.Trim() || host.Length == 0)
         {
-            warn($"{setting} is '{typed}', but must be only a host name or an IP address: write "
+            SettingsReader.SettingDoubtful(
+                logger,
+                $"{setting} is '{typed}', but must be only a host name or an IP address: write "
                 + $"{(host.Length > 0 ? host : "one")}. Listen and AnnouncedPort set the ports.");
         }
 
@@ -29,23 +32,27 @@ internal static partial class TypedAddress
 
     /// <summary>"HOST:PORT" or "osi:HOST:PORT", without another scheme.</summary>
     /// <inheritdoc cref="Host" path="/param"/>
-    public static string Peer(string typed, string setting, Action<string> warn)
+    public static string Peer(string typed, string setting, ILogger logger)
     {
         if (ListenAddresses.OsiPart(typed) is { } osi)
         {
-            return ListenAddresses.OsiPrefix + Peer(osi, setting, warn);
+            return ListenAddresses.OsiPrefix + Peer(osi, setting, logger);
         }
 
         string bare = WithoutScheme(typed);
         if (HostAndPort().IsMatch(bare) ? !HasPort(bare) : !IsBareIPv6WithPort(bare))
         {
-            warn($"{setting} is '{typed}', where no node can be reached: write HOST:PORT, such as 127.0.0.1:7402.");
+            SettingsReader.SettingDoubtful(
+                logger,
+                $"{setting} is '{typed}', where no node can be reached: write HOST:PORT, such as 127.0.0.1:7402.");
             return typed;
         }
 
         if (bare != typed.Trim())
         {
-            warn($"{setting} is '{typed}', but must be only HOST:PORT: write {bare}.");
+            SettingsReader.SettingDoubtful(
+                logger,
+                $"{setting} is '{typed}', but must be only HOST:PORT: write {bare}.");
         }
 
         return bare;
@@ -60,17 +67,22 @@ internal static partial class TypedAddress
     /// Warns if "Cluster" or --cluster is a single word, which is as likely the cluster's name as a host.
     /// </summary>
     /// <exception cref="ArgumentException">The word is a number, a Boolean word or a word such as "null".</exception>
-    public static void CheckClusterValue(string? value, Action<string> warn)
+    public static void CheckClusterValue(string? value, ILogger logger)
     {
         if (value?.Trim().Trim(',') is [_, ..] word and not "localhost"
             && !word.Contains("etcd", StringComparison.OrdinalIgnoreCase) // the usual name of a service or a member
             && word.All(c => char.IsLetterOrDigit(c) || c is '-' or '_'))
         {
             string form = $"write https://HOST:2379/NAME, or in a file {ClusterForm}.";
-            warn(IsNoHost(word)
-                ? throw new ArgumentException($"Cluster is a single word that names no host: {form}")
-                : $"Cluster is a single word, and is taken as etcd's host, {word}:2379. If it is the cluster's name, "
-                    + form);
+            if (IsNoHost(word))
+            {
+                throw new ArgumentException($"Cluster is a single word that names no host: {form}");
+            }
+
+            SettingsReader.SettingDoubtful(
+                logger,
+                $"Cluster is a single word, and is taken as etcd's host, {word}:2379. If it is the cluster's name, "
+                + form);
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Ccr.Transport;
+using Microsoft.Extensions.Logging;
 
 namespace Ccr.Client.Settings;
 
@@ -10,12 +11,14 @@ internal static partial class TypedPath
     public static string Expand(string typed) => Placeholder().IsMatch(typed) ? NodeFiles.WholePath(typed) : typed;
 
     /// <summary>Expands the path, and warns if "~" or a variable remains as a literal directory name.</summary>
-    public static string Expand(string typed, string setting, Action<string> warn)
+    public static string Expand(string typed, string setting, ILogger logger)
     {
         string path = Expand(typed);
         if (Placeholder().IsMatch(typed) && path == Path.TrimEndingDirectorySeparator(Path.GetFullPath(typed)))
         {
-            warn($"{setting} is '{typed}', which is taken literally, as '{path}': write the full path. Only a "
+            SettingsReader.SettingDoubtful(
+                logger,
+                $"{setting} is '{typed}', which is taken literally, as '{path}': write the full path. Only a "
                 + "leading ~/ or $NAME is expanded, if the variable is set and the literal path does not exist.");
         }
 

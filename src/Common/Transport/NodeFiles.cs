@@ -1,12 +1,12 @@
-using System.Text;
 using System.Text.RegularExpressions;
+using Ccr.Common.OperatingSystem;
 
 namespace Ccr.Transport;
 
 /// <summary>The folders and small files of a node, the same on every system. For Ccr's own libraries.</summary>
 internal static partial class NodeFiles
 {
-    private const int TextMax = 16 << 20;
+    private const int BytesMax = 16 << 20;
 
     /// <summary>
     /// The whole path of what a user typed. The shells of Windows leave "~" or "%NAME%" to the program, and turn the
@@ -48,23 +48,37 @@ internal static partial class NodeFiles
         }
     }
 
-    /// <summary>The text of a file, which somebody may be writing or replacing.</summary>
-    /// <exception cref="IOException">It cannot be read, or has more than 16 MiB.</exception>
+    /// <summary>The text of a file of settings, certificates or keys.</summary>
+    /// <exception cref="IOException">It cannot be read, is not text, or has more than 16 MiB.</exception>
     public static string ReadText(string path)
     {
-        using StreamReader text = new(
-            new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete));
-        StringBuilder all = new();
-        char[] part = new char[4096];
-        while (text.Read(part) is > 0 and int count)
+        try
         {
-            if (all.Append(part, 0, count).Length > TextMax)
+            return StrictText.DecodeWithoutNul(ReadBytes(path), $"'{path}'");
+        }
+        catch (InvalidDataException e)
+        {
+            throw new IOException(e.Message, e);
+        }
+    }
+
+    /// <summary>The content of a file, which somebody may be writing or replacing.</summary>
+    /// <exception cref="IOException">It cannot be read, or has more than 16 MiB.</exception>
+    public static byte[] ReadBytes(string path)
+    {
+        using FileStream file = new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+        using MemoryStream all = new();
+        byte[] part = new byte[4096];
+        while (file.Read(part) is > 0 and int count)
+        {
+            all.Write(part, 0, count);
+            if (all.Length > BytesMax)
             {
-                throw new IOException($"'{path}' has more than {TextMax >> 20} MiB, which is the limit.");
+                throw new IOException($"'{path}' has more than {BytesMax >> 20} MiB, which is the limit.");
             }
         }
 
-        return all.ToString();
+        return all.ToArray();
     }
 
     /// <summary>A full path is never changed, so that expanding twice is the same as expanding once.</summary>

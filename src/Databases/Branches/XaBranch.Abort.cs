@@ -6,7 +6,7 @@ namespace Ccr.Resources.Xa;
 /// <content>Ends or watches the branch's session from another connection.</content>
 internal sealed partial class XaBranch
 {
-    async Task ISessionBranch.AbortAsync(string why, Action<string> log)
+    async Task ISessionBranch.AbortAsync(string why, LineLog? log)
     {
         EndedBecause = why;
         if (Local is not null || !BranchNote.TryParse(Note, out BranchNote note) || note.Backend == 0 || !IsConnected)
@@ -28,7 +28,8 @@ internal sealed partial class XaBranch
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e))
         {
-            log($"A statement at {Database} could not be cancelled for a rollback; it runs to its end. {e.Message}");
+            log?.Warn(
+                $"A statement at {Database} could not be cancelled for a rollback; it runs to its end. {e.Message}");
         }
     }
 

@@ -1,5 +1,6 @@
 using Ccr.CcrManager;
 using Ccr.Client;
+using Ccr.Common.Utilities;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;

@@ -213,9 +213,8 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
         }
 
         // A Client that enlists a moment after this manager's start finds them there.
-        await Task.WhenAny(
-            Task.WhenAll(registered), Task.Delay(DatabaseLimits.Patience, _around!.Time, cancellation))
-            .ConfigureAwait(false);
+        await Task.WhenAll(registered).WaitAsync(DatabaseLimits.Patience, _around!.Time, cancellation)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private void ApplyConfiguration(DatabaseRegistry registry, DatabaseDefinition[] configured)

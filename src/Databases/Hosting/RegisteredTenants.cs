@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Ccr.CcrManager;
 using Ccr.Client;
+using Ccr.Common.Utilities;
 using Ccr.Protocol;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;

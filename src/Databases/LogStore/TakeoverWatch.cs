@@ -1,5 +1,6 @@
 using Ccr.CcrManager;
 using Ccr.Client;
+using Ccr.Common.Utilities;
 using Ccr.Protocol;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;

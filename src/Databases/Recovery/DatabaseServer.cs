@@ -159,7 +159,7 @@ internal sealed class DatabaseServer(
     }
 
     private ResiliencePipeline Retries() => Connecting.Pipeline(
-        int.MaxValue, parts.Time, reason => DatabasesLog.NoSession(parts.Logger, Definition.Name, reason),
+        int.MaxValue, parts.Time, new(reason => DatabasesLog.NoSession(parts.Logger, Definition.Name, reason)),
         ClientLimits.ServerPauseMax);
 
     /// <summary>One attempt: connect and register. Orders may come from then on.</summary>

@@ -2,6 +2,7 @@ using Ccr.AtomicActionLog;
 using Ccr.AtomicActions.Contract;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Files.Redo;
+using Ccr.Resources.Files.Service;
 using Ccr.Resources.Files.Store;
 
 namespace Ccr.Resources.Files.Records;
@@ -40,7 +41,7 @@ internal sealed class BranchRecords : IDisposable
         foreach (string damaged in state.DamagedJournals())
         {
             _hasLostRecords = true;
-            options.Warn(
+            options.Logger.FilesWarning(
                 $"'{damaged}' is a journal that has lost records. A commit of an unknown branch is reported as a "
                 + "heuristic hazard. Remove it when 'ccrctl list' shows no transaction from before the damage.");
         }
@@ -60,7 +61,7 @@ internal sealed class BranchRecords : IDisposable
     {
         List<ReadOnlyMemory<byte>> values = _journal.Values();
         return (
-            [.. _state.FindImages(_options.Warn), .. values.Select(RedoCodec.ReadHead).OfType<RedoImage>()],
+            [.. _state.FindImages(_options.Logger), .. values.Select(RedoCodec.ReadHead).OfType<RedoImage>()],
             [.. _state.FindOutcomes(), .. values.Select(RedoCodec.ReadOutcome).OfType<KeptOutcome>()]);
     }
 
@@ -134,7 +135,8 @@ internal sealed class BranchRecords : IDisposable
             string kept = _journal[StateFolder.Digest(outcome.Key)] is { IsEmpty: false } value
                 ? _state.KeepImage(outcome.Key, value)
                 : _state.SetImageAside(outcome.Key);
-            _options.Warn($"The updates of {outcome.Key} that could not be applied are kept in '{kept}'.");
+            _options.Logger.FilesWarning(
+                $"The updates of {outcome.Key} that could not be applied are kept in '{kept}'.");
             _state.Names.Force();
         }
 
@@ -184,11 +186,11 @@ internal sealed class BranchRecords : IDisposable
             damage = failure.Damage;
         }
 
-        _options.Warn($"{damage} The file Server begins a new journal.");
+        _options.Logger.FilesWarning($"{damage} The file Server begins a new journal.");
         if (isNeeded)
         {
             Folder.MakePrivate(path);
-            new JournalSalvage(_state, _options.Warn).Run(path);
+            new JournalSalvage(_state, _options.Logger).Run(path);
             _state.SetJournalAside();
         }
         else

@@ -3,6 +3,8 @@ using Ccr.AtomicActionLog.Storage;
 using Ccr.AtomicActions.Contract;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Files.Redo;
+using Ccr.Resources.Files.Service;
+using Microsoft.Extensions.Logging;
 
 namespace Ccr.Resources.Files.Records;
 
@@ -10,7 +12,7 @@ namespace Ccr.Resources.Files.Records;
 /// Saves the whole records of a damaged journal as files of the state directory. A lost record may have ended an
 /// earlier image, which must then not be applied again. So an image stays prepared only where that would show.
 /// </summary>
-internal sealed class JournalSalvage(StateFolder state, Action<string> warn)
+internal sealed class JournalSalvage(StateFolder state, ILogger logger)
 {
     /// <summary>Each value, with the number of records that were lost before its last copy.</summary>
     private readonly Dictionary<string, (ReadOnlyMemory<byte> Value, long LostBefore)> _values = [];
@@ -32,7 +34,7 @@ internal sealed class JournalSalvage(StateFolder state, Action<string> warn)
             // damaged too, there are no records.
         }
 
-        state.FindImages(warn).ForEach(NoteFiles);
+        state.FindImages(logger).ForEach(NoteFiles);
         foreach ((ReadOnlyMemory<byte> value, long lostBefore) in _values.Values)
         {
             if (RedoCodec.ReadOutcome(value) is { } outcome)
@@ -119,7 +121,7 @@ internal sealed class JournalSalvage(StateFolder state, Action<string> warn)
         string others = image.Entries.Count > 1 ? $" and {image.Entries.Count - 1} other files" : "";
         string text = $"The journal has lost records after the image of {image.Key}, so whether it was applied to "
             + $"'{image.Entries[0].Path}'{others} is unknown. Its updates are kept in '{kept}'.";
-        warn(text);
+        logger.FilesWarning(text);
         if (image.Decided)
         {
             state.WriteOutcome(new KeptOutcome(image.Key, image.Promised, true, DoneOutcome.Hazard, text));

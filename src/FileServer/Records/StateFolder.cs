@@ -1,7 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
 using Ccr.Resources.Files.Redo;
+using Ccr.Resources.Files.Service;
 using Ccr.Resources.Files.Store;
+using Microsoft.Extensions.Logging;
 using Microsoft.Win32.SafeHandles;
 
 namespace Ccr.Resources.Files.Records;
@@ -154,7 +156,7 @@ internal sealed class StateFolder : IDisposable
     internal void RemoveOutcome(BranchKey key) => Folder.Remove(_folder, OutcomePrefix + Digest(key));
 
     /// <summary>Every image whose head is whole, without its contents. Others are set aside by name.</summary>
-    internal List<RedoImage> FindImages(Action<string> warn)
+    internal List<RedoImage> FindImages(ILogger logger)
     {
         List<RedoImage> found = [];
         foreach (string name in NamesWith(ImagePrefix))
@@ -174,7 +176,8 @@ internal sealed class StateFolder : IDisposable
 
             string aside = DamagedPrefix + name[ImagePrefix.Length..];
             Rename(name, aside);
-            warn($"'{_path}/{aside}' is not a complete redo image: the branch was never prepared, or the disk has "
+            logger.FilesWarning(
+                $"'{_path}/{aside}' is not a complete redo image: the branch was never prepared, or the disk has "
                 + "damaged it. If its manager commits it, that is reported as a heuristic hazard.");
         }
 

@@ -1,7 +1,9 @@
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
+using Ccr.Resources.Files.Service;
 using Ccr.Resources.Files.Store;
+using Microsoft.Extensions.Logging;
 
 namespace Ccr.Resources.Files;
 
@@ -29,7 +31,7 @@ internal sealed class FilePromises : IDisposable
     /// <summary>Opens what the file Server of a node keeps; it must not run.</summary>
     /// <exception cref="IOException">It runs, or its folders cannot be used; the message is a sentence.</exception>
     public static async Task<FilePromises> OpenAsync(
-        NodeLayout layout, Action<string> warn, CancellationToken cancellationToken)
+        NodeLayout layout, ILogger logger, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(layout);
         IDisposable claim = layout.Claim("files");
@@ -40,7 +42,7 @@ internal sealed class FilePromises : IDisposable
             {
                 Root = layout.FilesDirectory,
                 StateFolder = layout.FilesStateDirectory,
-                Warn = warn,
+                Logger = logger,
                 Failed = failures.Add,
             };
             FileStore store = await FileStore.OpenAsync(options, cancellationToken).ConfigureAwait(false);

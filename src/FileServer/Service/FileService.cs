@@ -63,8 +63,7 @@ internal sealed class FileService : IAsyncDisposable
                 WaitJitterPercent = options.WaitJitterPercent,
                 DiskThreads = options.DiskThreads,
                 Time = time,
-                Warn = line => log.FilesWarning(line),
-                NoSpace = new RareWords(log.WriteFailed, time).Say,
+                Logger = log,
                 Failed = failed,
             },
             cancellation).ConfigureAwait(false);
@@ -99,7 +98,7 @@ internal sealed class FileService : IAsyncDisposable
     {
         NodeLayout layout = new(options.Data);
         SocketAccess access = SocketAccess.Of(options.Access);
-        FilesSink sink = new(store, access, line => log.FileRequestFailed(line));
+        FilesSink sink = new(store, access, log);
         FrameListenerOptions listening = new() { Log = line => log.FilesListener(line), Time = time };
         string listen = FrameAddress.ParseListen(options.Listen).ToString();
         FrameListener remote = FrameListener.Start(listen, sink, listening with

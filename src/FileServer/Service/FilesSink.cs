@@ -2,6 +2,7 @@ using Ccr.Protocol.Ber;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Files.Store;
 using Ccr.Transport;
+using Microsoft.Extensions.Logging;
 
 namespace Ccr.Resources.Files.Service;
 
@@ -9,7 +10,7 @@ namespace Ccr.Resources.Files.Service;
 /// Takes the requests of Clients. Those of one connection are served side by side: one that waits for a lock holds up
 /// no other.
 /// </summary>
-internal sealed class FilesSink(FileStore store, SocketAccess access, Action<string> log) : IFrameSink
+internal sealed class FilesSink(FileStore store, SocketAccess access, ILogger log) : IFrameSink
 {
     /// <inheritdoc/>
     public void OnOpened(FramedConnection connection) =>
@@ -71,7 +72,7 @@ internal sealed class FilesSink(FileStore store, SocketAccess access, Action<str
         {
             // A request without an answer would hold up its action for good: the end of the connection is one.
             connection.Close("Internal error while a request was served: see the file Server's log.");
-            log($"{connection.Description}: a request for '{request.Path}' failed: {failure}");
+            log.FileRequestFailed($"{connection.Description}: a request for '{request.Path}' failed: {failure}");
         }
         finally
         {

@@ -1,6 +1,7 @@
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Files.Redo;
+using Ccr.Resources.Files.Service;
 
 namespace Ccr.Resources.Files.Store;
 
@@ -235,7 +236,7 @@ internal sealed partial class FileStore
         }
         catch (IOException failure)
         {
-            _options.Warn(failure.Message);
+            _options.Logger.FilesWarning(failure.Message);
             return false;
         }
     }
@@ -248,7 +249,7 @@ internal sealed partial class FileStore
         }
         catch (IOException failure)
         {
-            _options.Warn(failure.Message);
+            _options.Logger.FilesWarning(failure.Message);
         }
     }
 }

@@ -1,5 +1,6 @@
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Files.Redo;
+using Ccr.Resources.Files.Service;
 
 namespace Ccr.Resources.Files.Store;
 
@@ -17,7 +18,7 @@ internal sealed partial class FileStore
 
     private Task<BranchAnswer> EndDamagedAsync(StoreAction action, RedoImage image, DoneOutcome outcome, string text)
     {
-        _options.Warn($"{image.Key}: {text}");
+        _options.Logger.FilesWarning($"{image.Key}: {text}");
         return EndKeptAsync(action, new KeptOutcome(image.Key, image.Promised, false, outcome, text));
     }
 

@@ -5,6 +5,7 @@ using Ccr.Protocol.Names;
 using Ccr.Resources.Files.Locks;
 using Ccr.Resources.Files.Records;
 using Ccr.Resources.Files.Redo;
+using Ccr.Resources.Files.Service;
 
 namespace Ccr.Resources.Files.Store;
 
@@ -145,11 +146,12 @@ internal sealed partial class FileStore
         Task locked = _locks.AcquireAsync(action.Owner, entry.Path, LockMode.Exclusive, bounded: false).AsTask();
         while (!locked.IsCompleted)
         {
-            Task warning = Task.Delay(WarnEvery, _options.Time, stop);
-            if (await Task.WhenAny(locked, warning).ConfigureAwait(false) == warning)
+            await locked.WaitAsync(WarnEvery, _options.Time, stop)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!locked.IsCompleted)
             {
                 stop.ThrowIfCancellationRequested();
-                _options.Warn(
+                _options.Logger.FilesWarning(
                     $"Another process has locked '{entry.Path}', which prepared transaction {action.Id} needs: the "
                     + "file Server starts when that process releases it.");
             }

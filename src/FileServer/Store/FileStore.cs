@@ -3,6 +3,8 @@ using Ccr.Protocol.Names;
 using Ccr.Resources.Files.Locks;
 using Ccr.Resources.Files.Records;
 using Ccr.Resources.Files.Redo;
+using Ccr.Resources.Files.Service;
+using Ccr.Transport;
 
 namespace Ccr.Resources.Files.Store;
 
@@ -18,6 +20,7 @@ internal sealed partial class FileStore : IDisposable
     private readonly StateFolder _state;
     private readonly BranchRecords _records;
     private readonly DiskThreads _disk;
+    private readonly RareWords _noSpace;
     private readonly FileLockTable _locks;
     private readonly RedoApplier _applier;
     private readonly MemoryBudget _budget;
@@ -37,6 +40,7 @@ internal sealed partial class FileStore : IDisposable
         _state = state;
         _last = IncarnationFile.Read(state, options.StateFolder);
         _records = new BranchRecords(state, options, _last, () => _actions.Count <= 1, Fail);
+        _noSpace = new RareWords(options.Logger.WriteFailed, options.Time);
         _disk = new DiskThreads(options.DiskThreads);
         WaitLimit limit = new(options.WaitLimitMs, options.WaitJitterPercent, options.Random);
         _locks = new FileLockTable(root, options.Time, limit, options.LockedFiles);
@@ -149,7 +153,7 @@ internal sealed partial class FileStore : IDisposable
     {
         if (FreeSpace.IsExhausted(failure))
         {
-            _options.NoSpace(failure.Message);
+            _noSpace.Say(failure.Message);
         }
 
         string at = _options.Name.Length == 0 ? "" : _options.Name + ": ";

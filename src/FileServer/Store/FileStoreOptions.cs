@@ -1,5 +1,7 @@
 using Ccr.Resources.Files.Locks;
 using Ccr.Resources.Files.Redo;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Ccr.Resources.Files.Store;
 
@@ -40,10 +42,7 @@ internal sealed class FileStoreOptions
     internal Random Random { get; init; } = Random.Shared;
 
     /// <summary>Told what an operator should know.</summary>
-    internal Action<string> Warn { get; init; } = _ => { };
-
-    /// <summary>Told of each write that fails because the disk is full.</summary>
-    internal Action<string> NoSpace { get; init; } = _ => { };
+    internal ILogger Logger { get; init; } = NullLogger.Instance;
 
     /// <summary>
     /// Told once when a commitment could not be completed: what is on the disk is unknown, and the process has to

@@ -1,5 +1,6 @@
 using System.Text;
 using Ccr.Client;
+using Ccr.Common.OperatingSystem;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Files.Client;
@@ -70,13 +71,17 @@ public sealed class CcrFiles : IAsyncDisposable
         return part.Exists ? part.Content : default(ReadOnlyMemory<byte>?); // null would convert to an empty part
     }
 
-    /// <summary>Reads a file as UTF-8 text. Returns null if it does not exist.</summary>
+    /// <summary>
+    /// Reads a file as UTF-8 text, or in the encoding that its byte order mark names. The mark is not returned.
+    /// Returns null if the file does not exist.
+    /// </summary>
+    /// <exception cref="InvalidDataException">The file is not valid text in that encoding.</exception>
     public async Task<string?> ReadTextAsync(
         AtomicAction action, string server, string path, bool forUpdate = false,
         CancellationToken cancellation = default)
     {
         byte[]? content = await ReadAsync(action, server, path, forUpdate, cancellation).ConfigureAwait(false);
-        return content is null ? null : Encoding.UTF8.GetString(content);
+        return content is null ? null : StrictText.Decode(content, $"'{path}' at {server}");
     }
 
     /// <summary>Returns the size of a file, or null if it does not exist.</summary>

@@ -1,5 +1,5 @@
-using System.Collections.Concurrent;
 using Ccr.Client;
+using Ccr.Common.Transport;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -10,11 +10,9 @@ namespace Ccr.Resources.Files.Client;
 /// <summary>One connection to a file Server, shared by all actions of a Client; answers find their requests.</summary>
 internal sealed class FilesConnection : IFrameSink, IAsyncDisposable
 {
-    private readonly ConcurrentDictionary<long, TaskCompletionSource<FilesMessage>> _waiting = new();
+    private readonly PendingRequests<FilesMessage> _pending = new(static reason => new IOException(reason));
     private readonly FramedConnection _connection;
     private readonly PacedSender _sender;
-    private long _reference;
-    private string? _closed;
 
     private FilesConnection(Carrier carrier)
     {
@@ -54,14 +52,8 @@ internal sealed class FilesConnection : IFrameSink, IAsyncDisposable
     /// <exception cref="IOException">The connection broke: what the request did is unknown.</exception>
     internal async Task<FilesMessage> AskAsync(FilesRequest request, CancellationToken cancellation)
     {
-        request = request with { Reference = Interlocked.Increment(ref _reference) };
-        TaskCompletionSource<FilesMessage> answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        _waiting[request.Reference] = answer;
-        if (Volatile.Read(ref _closed) is { } reason)
-        {
-            answer.TrySetException(new IOException(reason));
-        }
-
+        request = request with { Reference = _pending.NextReference() };
+        TaskCompletionSource<FilesMessage> answer = _pending.Add(request.Reference);
         try
         {
             await _sender.SendAsync(request, cancellation).ConfigureAwait(false);
@@ -70,7 +62,7 @@ internal sealed class FilesConnection : IFrameSink, IAsyncDisposable
         }
         finally
         {
-            _waiting.TryRemove(request.Reference, out _);
+            _pending.Remove(request.Reference);
         }
     }
 
@@ -88,21 +80,14 @@ internal sealed class FilesConnection : IFrameSink, IAsyncDisposable
         {
             connection.Close($"The file Server sent an invalid answer ({status.Error} at byte {status.Position}).");
         }
-        else if (_waiting.TryRemove(reference.Value, out TaskCompletionSource<FilesMessage>? answer))
+        else
         {
-            answer.TrySetResult(message!);
+            _pending.TryAnswer(reference.Value, message!);
         }
     }
 
     /// <inheritdoc/>
-    public void OnClosed(FramedConnection connection, string reason)
-    {
-        Volatile.Write(ref _closed, reason);
-        foreach (TaskCompletionSource<FilesMessage> answer in _waiting.Values)
-        {
-            answer.TrySetException(new IOException(reason));
-        }
-    }
+    public void OnClosed(FramedConnection connection, string reason) => _pending.Close(reason);
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => _connection.DisposeAsync();

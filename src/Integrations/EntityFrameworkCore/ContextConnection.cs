@@ -43,8 +43,11 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
         _connection = connection;
         if (_ccr.IsFirst(nameof(EfCorePrivateApi)))
         {
-            LineLog log = new(null, context.GetRequiredService<ILoggerFactory>(), "Ccr.EntityFrameworkCore");
-            NameTable.Report(EfCoreNames.Rows, log.Warn, log.InformOnce);
+            LineLog log = new(context.GetRequiredService<ILoggerFactory>().CreateLogger("Ccr.EntityFrameworkCore"));
+            foreach ((LogLevel level, string problem) in NameTable.Problems(EfCoreNames.Rows))
+            {
+                log.WriteOnce(level, problem);
+            }
         }
 
         if (DatabaseHost.Of(Home.Database)?.Databases.Contains(Home.Database) != true)

@@ -44,7 +44,7 @@ public static class CcrClusterExtensions
         try
         {
             ClusterOptions options = ClusterOptions.Read(setup.Configuration.GetSection(Section)) ?? new();
-            TypedAddress.CheckClusterValue(etcd, SettingsReader.LogTo(setup.Logger));
+            TypedAddress.CheckClusterValue(etcd, setup.Logger);
             options.Etcd = etcd is null ? options.Etcd : [etcd];
             configure?.Invoke(options);
             return options.Check(Section).RequireTls(setup.Recovery.AcceptedRisks);

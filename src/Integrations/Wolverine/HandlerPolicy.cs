@@ -25,7 +25,7 @@ internal sealed class HandlerPolicy(string database, WolverineOptions options) :
     {
         _ = container.Services.GetRequiredService<CcrRuntime>().Database(database); // a wrong name fails the start
         ILogger logger = container.Services.GetRequiredService<ILoggerFactory>().CreateLogger("Ccr.Wolverine");
-        WolverinePrivateApi.Check(Warn);
+        WolverinePrivateApi.Check(logger);
         PublisherConfirms.TurnOn(options.Transports); // here, all transports are added, and none is connected
         rules.ReferenceAssembly(typeof(HandlerPolicy).Assembly);
         HandlerGraph graph = container.Services.GetRequiredService<HandlerGraph>();
@@ -49,8 +49,6 @@ internal sealed class HandlerPolicy(string database, WolverineOptions options) :
                 AddFrames(plan);
             }
         }
-
-        void Warn(string text) => WolverineLog.WolverineHasChanged(logger, text);
     }
 
     private static bool IsOfWolverine(Type message) =>

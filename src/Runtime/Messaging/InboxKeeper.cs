@@ -1,5 +1,6 @@
 using System.Data.Common;
 using Ccr.CcrManager;
+using Ccr.Common.Utilities;
 using Ccr.Resources.Databases;
 using Microsoft.Extensions.Logging;
 

@@ -26,8 +26,9 @@ internal static class ConnectionProbe
         try
         {
             Task<string?> pooled = TryAsync(database, database.Pool.Driver.OpenAsync, check, timeout.Token);
-            Task slow = Task.Delay(PoolWait, database.Time, timeout.Token);
-            if (await Task.WhenAny(pooled, slow).ConfigureAwait(false) != pooled)
+            await ((Task)pooled).WaitAsync(PoolWait, database.Time, timeout.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!pooled.IsCompleted)
             {
                 // The pool may only be slow to connect, so its attempt goes on.
                 Task<string?> unpooled =

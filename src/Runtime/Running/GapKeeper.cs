@@ -1,6 +1,7 @@
 using System.Data.Common;
 using Ccr.CcrManager;
 using Ccr.Client;
+using Ccr.Common.Utilities;
 using Ccr.Resources.Xa;
 
 namespace Ccr;

@@ -2,6 +2,7 @@ using Ccr.CcrManager;
 using Ccr.CcrManager.Health;
 using Ccr.Client;
 using Ccr.Client.Watching;
+using Ccr.Common.Utilities;
 using Ccr.Messaging;
 using Ccr.Protocol;
 using Ccr.Protocol.Messages;

@@ -1,6 +1,7 @@
 using System.Data.Common;
 using Ccr.Client;
 using Ccr.Client.Settings;
+using Ccr.Common.Time;
 using Ccr.Messaging;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Databases;
@@ -333,26 +334,26 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
     /// </summary>
     private async Task FindAsync(string service, CancellationToken cancellation)
     {
-        for (long since = Time.GetTimestamp(); Time.GetElapsedTime(since) < FindTimeout;)
+        long since = Time.GetTimestamp();
+        await Poll.UntilAsync(
+            async () => Time.GetElapsedTime(since) >= FindTimeout || await TryFindAsync().ConfigureAwait(false),
+            FindPause, Time, cancellation).ConfigureAwait(false);
+
+        async Task<bool> TryFindAsync()
         {
             try
             {
                 AtomicAction empty = await Client.TransOpenAsync([service], null, cancellation).ConfigureAwait(false);
                 await empty.DisposeAsync().ConfigureAwait(false);
-                return;
+                return true;
             }
             catch (CcrRefusedException e)
             {
-                if (!e.IsTransient)
-                {
-                    return;
-                }
-
-                await Task.Delay(FindPause, Time, cancellation).ConfigureAwait(false);
+                return !e.IsTransient;
             }
             catch (CcrManagerLostException) when (Replica is not null)
             {
-                return; // the store is down
+                return true; // the store is down
             }
         }
     }

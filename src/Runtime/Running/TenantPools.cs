@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Ccr.CcrManager;
 using Ccr.Client;
+using Ccr.Common.Utilities;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
 

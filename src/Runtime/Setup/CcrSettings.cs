@@ -2,6 +2,7 @@ using Ccr.CcrManager;
 using Ccr.Client.Settings;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Ccr;
 
@@ -52,7 +53,7 @@ internal sealed class CcrSettings
     {
         IConfiguration all = code.Configuration ?? ofHost ?? new ConfigurationBuilder().Build();
         TypedAddress.CheckClusterValue(
-            code.Cluster is null ? null : all[$"{Section}:Cluster"], SettingsReader.LogTo(logger));
+            code.Cluster is null ? null : all[$"{Section}:Cluster"], logger ?? NullLogger.Instance);
         bool isPlaceInCode =
             (code.Settings.LogFolder ?? code.Settings.NodeFolder ?? code.Settings.LogDatabase) is not null;
         string? log = Said(isPlaceInCode ? code.Settings.LogFolder : all[$"{Section}:{nameof(LogFolder)}"]);
@@ -61,7 +62,7 @@ internal sealed class CcrSettings
         if ((node ?? log) is { } place and not ['~', '/' or '\\', ..])
         {
             TypedPath.Expand(
-                place, node is null ? nameof(LogFolder) : nameof(NodeFolder), SettingsReader.LogTo(logger));
+                place, node is null ? nameof(LogFolder) : nameof(NodeFolder), logger ?? NullLogger.Instance);
         }
 
         return ManagerSettings.ReadAll(all, ShapeOf(serves), logger, path => path.Split(':') switch

@@ -1,6 +1,5 @@
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
-using Microsoft.Extensions.Logging;
 
 namespace Ccr;
 
@@ -8,7 +7,7 @@ namespace Ccr;
 /// The program's one-phase databases (ADR 0035). Those with a <see cref="DecisionDialect"/> are not registered with the
 /// manager, because they never have a prepared branch. The manager only queries them for decisions.
 /// </summary>
-internal sealed partial class OnePhaseSetup
+internal sealed class OnePhaseSetup
 {
     private readonly CcrSetup _setup;
     private readonly List<NamedDatabase> _local = [];
@@ -80,32 +79,13 @@ internal sealed partial class OnePhaseSetup
             throw CcrSetup.Wrong([$"'{made.Name}' has {setting}: remove that, or add it with readOnly: true."]);
         }
 
-        made.ReplicaWarning = made.IsReadOnly
-            ? null
-            : new(made.Local!, finding => OnePhaseReplicated(_setup.Logger, named.Name, finding));
+        made.ReplicaWarning = made.IsReadOnly ? null : new(made.Local!, named.Name, _setup.Logger);
         made.Outcomes!.IsNeeded = decides && _setup.Recovery.Databases.Count > _setup.Recovery.NeverPrepared.Count;
-        made.Outcomes.OnObjection = why => OnePhaseCannotDecide(_setup.Logger, named.Name, why);
+        made.Outcomes.Logger = _setup.Logger;
         _setup.Recovery.OnePhase.Add(made.Outcomes);
         return made;
     });
 
     /// <summary>True for a data source that the application has passed, and disposes of.</summary>
     public bool IsBorrowed(XaDatabase database) => _local.Exists(one => one.Source == database.Source);
-
-    /// <summary>A SQL Server database has a replica, or the login may not check for one.</summary>
-    /// <remarks>
-    /// Make sure that only synchronous replicas take over. Do not force a failover without comparing the databases
-    /// afterwards.
-    /// </remarks>
-    [LoggerMessage(1750, LogLevel.Warning,
-        "The database {Name} {Finding}. A failover to an asynchronous replica can lose a commit that other databases "
-        + "have kept.")]
-    private static partial void OnePhaseReplicated(ILogger logger, string name, string finding);
-
-    /// <summary>A one-phase database lacks its tables, or may lose commits.</summary>
-    /// <remarks>Correct what the reason names. Do not drop its tables while branches are prepared.</remarks>
-    [LoggerMessage(1700, LogLevel.Warning,
-        "The one-phase database {Name} cannot store decisions, so no transaction may write to it and to another "
-        + "database. {Reason}")]
-    private static partial void OnePhaseCannotDecide(ILogger logger, string name, string reason);
 }

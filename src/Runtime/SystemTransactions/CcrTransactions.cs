@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Data.Common;
 using System.Transactions;
 using Ccr.Client;
+using Ccr.Common.Utilities;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
 using Microsoft.Extensions.Logging;
@@ -35,7 +36,7 @@ public sealed class CcrTransactions : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(databases);
         Client = client;
         Options = options ?? new CcrTransactionsOptions();
-        Lines = new LineLog(Options.Log, Options.LoggerFactory, "Ccr.Transactions");
+        Lines = new LineLog(new DelegateLogger(Options.Log, Options.LoggerFactory?.CreateLogger("Ccr.Transactions")));
         foreach (XaDatabase database in databases)
         {
             SourceCheck.DoesNotEnlist(database);
@@ -145,7 +146,7 @@ public sealed class CcrTransactions : IAsyncDisposable
     internal void Log(string line) => Lines.Warn(line);
 
     internal AssistedDatabases Together(IReadOnlyList<XaDatabase> databases) => _assisted.GetOrAdd(
-        AssistedDatabases.NameOf(databases), _ => new AssistedDatabases(databases, Options.Time, Log));
+        AssistedDatabases.NameOf(databases), _ => new AssistedDatabases(databases, Options.Time, Lines));
 
     internal void Ended(ScopeAction scope) => _scopes.TryRemove(scope.Transaction, out _);
 

@@ -60,10 +60,6 @@ internal sealed class Asn1Schema
         return twice is null ? new Asn1Schema(modules) : throw new Asn1Exception($"The module {twice} is there twice.");
     }
 
-    /// <summary>The types that a module defines.</summary>
-    public IReadOnlyList<Asn1Type> TypesOf(string module) =>
-        [.. _types.Where(type => type.Key.Module == module).Select(type => type.Value)];
-
     /// <summary>A type that a module defines or imports; throws when there is none.</summary>
     public Asn1Type Type(string module, string name) => _types.TryGetValue((module, name), out Asn1Type? type)
         ? type

@@ -5,6 +5,7 @@ using System.CommandLine.Parsing;
 using Ccr.Ccrctl.Commands;
 using Ccr.Ccrctl.FileSteps;
 using Ccr.Ccrctl.Store;
+using Ccr.Common.Settings;
 using Ccr.Os;
 using Ccr.Protocol;
 using Ccr.Protocol.Messages;
@@ -21,7 +22,8 @@ internal static class CommandLine
     public static async Task<int> RunAsync(string[] args, Terminal terminal, CancellationToken cancellation)
     {
         RootCommand root = Create(terminal);
-        ParseResult parse = root.Parse(args);
+        ArgumentFile files = new(CommandLineParser.SplitCommandLine);
+        ParseResult parse = root.Parse(args, new() { ResponseFileTokenReplacer = files.TryRead });
         string[] words = PathOf(parse.CommandResult.Command).Split(' ');
         terminal.KeepLineBreaks(parse.Errors.Count == 0 && words is ["service", ..] or ["databases", "scan", ..]);
         if (!Platform.IsLinux && words is ["artemis", ..])

@@ -1,15 +1,18 @@
 using System.Text;
 using Ccr.Client.Settings;
+using Ccr.Common.OperatingSystem;
 
 namespace Ccr.Ccrctl;
 
 /// <summary>
-/// Standard input and the files that a user names, read up to a limit and in the encoding that they were saved in.
+/// Standard input and the files that a user names, read up to a limit.
 /// </summary>
 /// <param name="text">Standard input.</param>
 /// <param name="open">Opens the same as bytes; null where there is only text.</param>
 internal sealed class UserInput(TextReader text, Func<Stream>? open) : TextReader
 {
+    private const string StandardInput = "The standard input";
+
     /// <summary>For frames, as bytes, hexadecimal or JSON.</summary>
     private const int DataBytesMax = 256 << 20;
 
@@ -22,6 +25,24 @@ internal sealed class UserInput(TextReader text, Func<Stream>? open) : TextReade
         () => file is null ? Read(DataBytesMax)
             : LimitedInput.ReadFile(PathOf(file), DataBytesMax) ?? throw TooLarge(PathOf(file), DataBytesMax),
         cancellation).WaitAsync(cancellation);
+
+    /// <summary>The text of a file, or else of standard input.</summary>
+    /// <exception cref="CommandFailedException">It is too large, or is not text.</exception>
+    public async Task<string> ReadTextAsync(FileInfo? file, CancellationToken cancellation) =>
+        TextOf(await ReadDataAsync(file, cancellation), file is null ? StandardInput : $"'{PathOf(file)}'");
+
+    /// <exception cref="CommandFailedException">The bytes are not text.</exception>
+    public static string TextOf(byte[] bytes, string source)
+    {
+        try
+        {
+            return StrictText.DecodeWithoutNul(bytes, source);
+        }
+        catch (InvalidDataException e)
+        {
+            throw new CommandFailedException(ExitCodes.Usage, e.Message, e);
+        }
+    }
 
     /// <summary>The full path of an option's file, with "~" and variables expanded.</summary>
     public static string PathOf(FileInfo file) => Path.GetFullPath(TypedPath.Expand(file.ToString()));
@@ -36,7 +57,7 @@ internal sealed class UserInput(TextReader text, Func<Stream>? open) : TextReade
     public override string? ReadLine() => text.ReadLine();
 
     /// <inheritdoc/>
-    public override string ReadToEnd() => LimitedInput.TextOf(Read(ValueBytesMax));
+    public override string ReadToEnd() => TextOf(Read(ValueBytesMax), StandardInput);
 
     private static CommandFailedException TooLarge(string what, int limit) =>
         new(ExitCodes.Usage, LimitedInput.TooLarge(what, limit));
@@ -44,7 +65,7 @@ internal sealed class UserInput(TextReader text, Func<Stream>? open) : TextReade
     private byte[] Read(int limit)
     {
         using Stream bytes = open?.Invoke() ?? new MemoryStream(Encoding.UTF8.GetBytes(TextUpTo(limit + 1)));
-        return LimitedInput.Read(bytes, limit) ?? throw TooLarge("The standard input", limit);
+        return LimitedInput.Read(bytes, limit) ?? throw TooLarge(StandardInput, limit);
     }
 
     private string TextUpTo(int length)

@@ -1,5 +1,7 @@
 using System.Text;
 using Ccr.Client.Settings;
+using Ccr.Common.OperatingSystem;
+using Ccr.Common.Utilities;
 using Ccr.Transport;
 using Microsoft.Extensions.Configuration;
 
@@ -59,11 +61,10 @@ internal static class ServiceConfiguration
             files.AsEnumerable().Select(one => KeyValuePair.Create(one.Key, (string?)null))
                 .Concat(sources.Build().AsEnumerable()),
             parts.Aggregate(Common, (root, part) => root.With(ShapeOf(part), part.Section)));
-        List<string> warnings = [];
-        reader.Report(warnings.Add);
+        List<string> warnings = reader.Check();
         host.Sources.Add(new IndexedSettings(reader.Values));
         ServiceSettings.CheckLogLevels(host);
-        TypedAddress.CheckClusterValue(host["Cluster"], warnings.Add);
+        TypedAddress.CheckClusterValue(host["Cluster"], new DelegateLogger(warnings.Add));
         warnings.AddRange(IsEmpty(host.GetSection("Cluster")) ? [EmptyCluster] : []);
 
         IEnumerable<string> variables = Environment.GetEnvironmentVariables().Keys.Cast<string>();
@@ -93,7 +94,7 @@ internal static class ServiceConfiguration
         select $"{setting.Path} is ignored: "
             + (isCommon ? $"write {setting.Key} at the top level." : $"{Manager}:{setting.Key} overrides it.");
 
-    /// <summary>Adds a JSON file, in any encoding that editors save.</summary>
+    /// <summary>Adds a JSON file.</summary>
     public static void AddFile(IConfigurationBuilder sources, string path)
     {
         string named = $"The configuration file '{path}'";
@@ -103,8 +104,12 @@ internal static class ServiceConfiguration
         IDictionary<string, string?> file;
         try
         {
-            using MemoryStream json = new(Encoding.UTF8.GetBytes(LimitedInput.TextOf(bytes)));
+            using MemoryStream json = new(Encoding.UTF8.GetBytes(StrictText.DecodeWithoutNul(bytes, named)));
             file = IndexedSettings.Parse(json);
+        }
+        catch (InvalidDataException wrong)
+        {
+            throw new ArgumentException(wrong.Message, wrong);
         }
         catch (Exception wrong) when (wrong is System.Text.Json.JsonException or FormatException)
         {

@@ -2,6 +2,7 @@ using Ccr.CcrManager;
 using Ccr.Client;
 using Ccr.Client.Settings;
 using Ccr.Clustering;
+using Ccr.Common.Utilities;
 using Ccr.LocationServer;
 using Ccr.Protocol;
 using Ccr.Protocol.Names;
@@ -29,8 +30,11 @@ internal static class NodeRun
     {
         ServiceProgram.RequireSystem();
         _ = NodeName.Parse(options.Node); // before anything is made under a name that is none
-        NodeLayout layout = new(TypedPath.Expand(options.Data, "--data", Warn));
-        options = options with { Host = options.Host is { } typed ? TypedAddress.Host(typed, "--host", Warn) : null };
+        NodeLayout layout = new(TypedPath.Expand(options.Data, "--data", Warnings));
+        options = options with
+        {
+            Host = options.Host is { } typed ? TypedAddress.Host(typed, "--host", Warnings) : null,
+        };
         if (string.Join(", ", ServiceSettings.SourcesAtHand()) is [_, ..] unread)
         {
             Warn($"Not read: {unread}. Start with --config FILE to use variables and settings files.");
@@ -66,6 +70,8 @@ internal static class NodeRun
         }
     }
 
+    private static DelegateLogger Warnings => new(Warn);
+
     private static void Warn(string warning) => Console.Error.WriteLine($"{UpCommand.Name}: {Printable.Of(warning)}");
 
     /// <summary>
@@ -74,7 +80,7 @@ internal static class NodeRun
     private static IHost Build(NodeOptions options, NodeLayout layout, string listen)
     {
         HostApplicationBuilder builder = ServiceProgram.NewBuilder(LogLevel.Warning);
-        TypedAddress.CheckClusterValue(string.Join(',', options.Cluster), Warn);
+        TypedAddress.CheckClusterValue(string.Join(',', options.Cluster), Warnings);
         builder.Configuration["Ccr:AcceptedRisks"] = options.AcceptedRisks;
         ClusterOptions? cluster = options.Cluster is [] ? null
             : new ClusterOptions { Etcd = options.Cluster }.Check().RequireTls(options.AcceptedRisks);
@@ -115,7 +121,7 @@ internal static class NodeRun
             foreach (string peer in options.Peers)
             {
                 (string node, string address) = PeerArgument.Parse(peer);
-                manager.Peers[node] = TypedAddress.Peer(address, $"--peer {node}", Warn);
+                manager.Peers[node] = TypedAddress.Peer(address, $"--peer {node}", Warnings);
             }
         });
         return builder.Build();

@@ -1,4 +1,6 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
+using Ccr.Common.Settings;
 using Ccr.Node;
 using Ccr.Protocol;
 using Ccr.Services.Hosting;
@@ -14,7 +16,8 @@ RootCommand root = new("A node of Ccr: CCR Manager, Location Server and file Ser
 {
     UpCommand.Create(),
 };
-ParseResult parsed = root.Parse(words);
+ArgumentFile files = new(CommandLineParser.SplitCommandLine);
+ParseResult parsed = root.Parse(words, new() { ResponseFileTokenReplacer = files.TryRead });
 if (parsed.Errors.Count > 0)
 {
     Console.Error.WriteLine($"{UpCommand.Name}: {Printable.Of(parsed.Errors[0].Message)} See {UpCommand.Name} --help.");

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 using System.Text;
 using System.Threading.Channels;
 
@@ -63,9 +64,19 @@ public sealed class TestProcess : IDisposable
     /// <summary>Runs a command that must succeed.</summary>
     public static Task<ProcessResult> RunAsync(params string[] words) => new TestCommand(words).RunAsync();
 
-    /// <summary>Sends a signal, such as "TERM", to a process.</summary>
-    public static void Signal(int id, string signal) =>
-        new TestCommand("sh", "-c", $"kill -{signal} {id}").Run(expected: null);
+    /// <summary>Sends a signal, such as "TERM", to a process, unless it has ended.</summary>
+    public static void Signal(int id, string signal)
+    {
+        // PosixSignal has no name for SIGSTOP, and takes the system's number instead.
+        PosixSignal stop = (PosixSignal)(OperatingSystem.IsLinux() ? 19 : 17);
+        if (Process.TryGetProcessById(id, out Process? process))
+        {
+            using (process)
+            {
+                process.Signal(signal == "STOP" ? stop : Enum.Parse<PosixSignal>("SIG" + signal));
+            }
+        }
+    }
 
     /// <summary>Sends a signal, such as "TERM".</summary>
     public void Signal(string signal) => Signal(Id, signal);

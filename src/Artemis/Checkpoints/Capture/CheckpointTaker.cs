@@ -1,3 +1,5 @@
+using Ccr.Common.Time;
+
 namespace Ccr.Artemis;
 
 /// <summary>A checkpoint could not be taken or restored. The message gives the cause.</summary>
@@ -99,15 +101,13 @@ internal sealed class CheckpointTaker(GroupStore store, CheckpointServerOptions 
     /// <summary>No process is paused until it is known that all can be, and safely.</summary>
     private async Task AwaitReachableAsync(Func<string?> whyNot, CancellationToken cancellation)
     {
-        DateTimeOffset until = options.Time.GetUtcNow() + ReachableTimeout;
-        while (whyNot() is { } why)
+        string? why = null;
+        await Poll.UntilAsync(
+            () => (why = whyNot()) is null, ReachableTimeout, PollInterval, options.Time, cancellation)
+            .ConfigureAwait(false);
+        if (why is not null)
         {
-            if (options.Time.GetUtcNow() >= until)
-            {
-                throw new CheckpointFailedException(why);
-            }
-
-            await Task.Delay(PollInterval, options.Time, cancellation).ConfigureAwait(false);
+            throw new CheckpointFailedException(why);
         }
     }
 

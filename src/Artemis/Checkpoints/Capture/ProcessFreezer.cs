@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Runtime.InteropServices;
+using Ccr.Common.Time;
 
 namespace Ccr.Artemis;
 
@@ -138,11 +139,10 @@ internal sealed class ProcessFreezer(
         using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(giveUp.Token, late.Token);
         try
         {
-            while (await ConnectedAsync(pid, limit.Token).ConfigureAwait(false) is { } member
-                && !await TryFreezeAsync(member, limit.Token).ConfigureAwait(false))
-            {
-                await Task.Delay(PollInterval, time, limit.Token).ConfigureAwait(false);
-            }
+            await Poll.UntilAsync(
+                async () => await ConnectedAsync(pid, limit.Token).ConfigureAwait(false) is not { } member
+                    || await TryFreezeAsync(member, limit.Token).ConfigureAwait(false),
+                PollInterval, time, limit.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!giveUp.IsCancellationRequested)
         {
@@ -204,7 +204,8 @@ internal sealed class ProcessFreezer(
                 JacketSignal.Send(pid);
             }
 
-            await Task.WhenAny(added, Task.Delay(PollInterval, time, cancellation)).ConfigureAwait(false);
+            await added.WaitAsync(PollInterval, time, cancellation)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellation.ThrowIfCancellationRequested();
         }
     }

@@ -117,8 +117,9 @@ internal sealed class SingleProcessFreeze(
         {
             while (!hasStopped && !next.IsCompleted && !limit.IsCancellationRequested)
             {
-                Task pause = Task.Delay(options.SignalInterval, options.Time, limit);
-                if (await Task.WhenAny(next, pause).ConfigureAwait(false) == pause)
+                await ((Task)next).WaitAsync(options.SignalInterval, options.Time, limit)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (!next.IsCompleted)
                 {
                     member.SignalAgain();
                 }

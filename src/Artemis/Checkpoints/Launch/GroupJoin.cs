@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Ccr.Common.Time;
 
 namespace Ccr.Artemis;
 
@@ -21,12 +22,9 @@ internal static class GroupJoin
         ArgumentNullException.ThrowIfNull(command);
         ArgumentNullException.ThrowIfNull(signals);
         SupportedSystem.Require();
-        long began = Stopwatch.GetTimestamp();
-        while (IsBeingBuilt(group) && Stopwatch.GetElapsedTime(began) < BuildTimeout)
-        {
-            await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
-        }
-
+        await Poll.UntilAsync(
+            () => !IsBeingBuilt(group), BuildTimeout, PollInterval, TimeProvider.System, cancellation)
+            .ConfigureAwait(false);
         return group.Member is null
             ? throw new IOException(
                 $"No program of the group '{group.Name}' is running. Start one with run, or restart it.")

@@ -1,3 +1,4 @@
+using Ccr.Artemis.Storage;
 using Ccr.Protocol;
 using Ccr.Protocol.Names;
 
@@ -36,7 +37,7 @@ internal sealed class InDoubtResolver(CheckpointServerOptions options, GroupStor
             if (Now >= _tellAt)
             {
                 _tellAt = Now + TellEvery;
-                request.Tell(
+                request.Notices.Tell(
                     $"Checkpoint {doubtful.Number} of {doubtful.Action} is in doubt: waiting for the manager "
                     + $"{doubtful.Manager!.Node}, for which it was prepared.{_failure}"
                     + IfOwnerIsGone(doubtful.Action!));
@@ -68,7 +69,7 @@ internal sealed class InDoubtResolver(CheckpointServerOptions options, GroupStor
         }
 
         (_rolledBack, _failure) = (doubtful.Number, "");
-        request.Tell(
+        request.Notices.Tell(
             $"Checkpoint {doubtful.Number} was in doubt when {doubtful.Action!.Owner.Node} was lost. No other resource "
             + "takes part in its transaction, so it is rolled back.");
     }

@@ -1,4 +1,6 @@
+using Ccr.Artemis.Storage;
 using Ccr.Protocol;
+using Microsoft.Extensions.Logging;
 
 namespace Ccr.Artemis;
 
@@ -27,12 +29,12 @@ internal static class LostInput
             + $"repeated. {Remedy}");
 
     /// <summary>Names the input of an earlier jacket, of which it is not known whether it is lost.</summary>
-    internal static void Warn(byte[] head, Action<string> tell)
+    internal static void Warn(byte[] head, ILogger notices)
     {
         foreach (SavedDescriptor[] input in InputsOf(head).Where(all => all.All(one => one.Input is null)
             && all.Any(one => one.InheritedInput is not null || !one.AwaitsWriter)))
         {
-            tell(
+            notices.Tell(
                 $"Warning: {NameOf(input)} was a pipe or a socket from outside the group. That input cannot be "
                 + $"repeated, so the program's result may be wrong. {Remedy}");
         }

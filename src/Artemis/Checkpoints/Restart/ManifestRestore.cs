@@ -1,3 +1,6 @@
+using Ccr.Artemis.Storage;
+using Microsoft.Extensions.Logging;
+
 namespace Ccr.Artemis;
 
 /// <summary>Provides the directories and files of a <see cref="FileManifest"/> for a restart.</summary>
@@ -11,11 +14,12 @@ internal static class ManifestRestore
     ];
 
     /// <exception cref="IOException">One cannot be created.</exception>
-    internal static void MakeDirectories(FileManifest manifest, IReadOnlyList<string> files, Action<string> tell)
+    internal static void MakeDirectories(FileManifest manifest, IReadOnlyList<string> files, ILogger notices)
     {
         foreach (string path in MissingInstallation(manifest, files))
         {
-            tell($"The installation directory '{path}' is missing. The program cannot load more files from it.");
+            notices.Tell(
+                $"The installation directory '{path}' is missing. The program cannot load more files from it.");
         }
 
         foreach ((string path, int rights) in manifest.Directories)
@@ -25,7 +29,7 @@ internal static class ManifestRestore
     }
 
     /// <summary>Call it when the files that the program has changed are restored.</summary>
-    internal static void ProvideFiles(FileManifest manifest, FileCopies copies, HeadEditor editor, Action<string> tell)
+    internal static void ProvideFiles(FileManifest manifest, FileCopies copies, HeadEditor editor, ILogger notices)
     {
         List<string> copied = [];
         copies.KeepOnly(manifest);
@@ -42,7 +46,7 @@ internal static class ManifestRestore
 
         if (copied.Count > 0)
         {
-            tell(
+            notices.Tell(
                 $"'{copied[0]}'{(copied.Count > 1 ? $" and {copied.Count - 1} more are" : " is")} missing or different "
                 + "here. The program continues with the content in its checkpoint.");
         }

@@ -1,5 +1,8 @@
+using Ccr.Common.Time;
 using Ccr.Protocol;
 using Ccr.Protocol.Names;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Ccr.Artemis;
 
@@ -30,7 +33,7 @@ internal sealed record RestartRequest
     internal bool WasStopped { get; init; }
 
     /// <summary>Receives messages about what the restart waits for and what it does.</summary>
-    public Action<string> Tell { get; init; } = static _ => { };
+    public ILogger Notices { get; init; } = NullLogger.Instance;
 
     /// <summary>Receives the number of bytes verified so far, and the total.</summary>
     public Action<long, long>? Progress { get; init; }
@@ -87,11 +90,11 @@ internal sealed class ProgramRestart(
             HeadEditor editor = new(isTrial: false) { Waits = options.HasOutboundDoor };
             FileManifest? manifest = FileManifest.Of(image, store.Segments);
             Dictionary<int, string> files = request.RestoresFiles
-                ? new RestartFiles(options, store, losses, request.Tell).Run(image, head, manifest)
+                ? new RestartFiles(options, store, losses, request.Notices).Run(image, head, manifest)
                 : [];
             if (manifest is not null)
             {
-                ManifestRestore.ProvideFiles(manifest, new(options.Folder, store.Segments), editor, request.Tell);
+                ManifestRestore.ProvideFiles(manifest, new(options.Folder, store.Segments), editor, request.Notices);
             }
 
             options.Folder.UndoLog.Create();
@@ -123,17 +126,15 @@ internal sealed class ProgramRestart(
     /// <summary>What was killed a moment ago writes its files until the last thread is gone.</summary>
     private async Task AwaitEndAsync(CancellationToken cancellation)
     {
-        DateTimeOffset until = options.Time.GetUtcNow() + EndTimeout;
-        while (options.Folder.Member is { } pid)
+        int? pid = null;
+        await Poll.UntilAsync(
+            () => (pid = options.Folder.Member) is null, EndTimeout, PollInterval, options.Time, cancellation)
+            .ConfigureAwait(false);
+        if (pid is not null)
         {
-            if (options.Time.GetUtcNow() >= until)
-            {
-                throw new CheckpointFailedException(
-                    $"The program of the group '{options.Folder.Name}' is still running as process {pid}. Stop it "
-                    + $"first (kill {pid}).");
-            }
-
-            await Task.Delay(PollInterval, options.Time, cancellation).ConfigureAwait(false);
+            throw new CheckpointFailedException(
+                $"The program of the group '{options.Folder.Name}' is still running as process {pid}. Stop it "
+                + $"first (kill {pid}).");
         }
     }
 
@@ -200,8 +201,8 @@ internal sealed class ProgramRestart(
         if (first == ended)
         {
             // A program that had little left to do: what it said before it ended may not be read yet.
-            await Task.WhenAny(restore.Restored.Task, Task.Delay(LastFrameTimeout, options.Time, cancellation))
-                .ConfigureAwait(false);
+            await ((Task)restore.Restored.Task).WaitAsync(LastFrameTimeout, options.Time, cancellation)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         if (!restore.Restored.Task.IsCompleted)

@@ -1,8 +1,11 @@
+using Ccr.Artemis.Storage;
+using Microsoft.Extensions.Logging;
+
 namespace Ccr.Artemis;
 
 /// <summary>The step of a <see cref="ProgramRestart"/> that restores the files which the program has changed.</summary>
 internal sealed class RestartFiles(
-    CheckpointServerOptions options, GroupStore store, RestartLosses losses, Action<string> tell)
+    CheckpointServerOptions options, GroupStore store, RestartLosses losses, ILogger notices)
 {
     private const int ToldMax = 5;
 
@@ -11,7 +14,7 @@ internal sealed class RestartFiles(
     {
         long sinceNs = UndoFromNs(whole.Number);
         DisplacedFiles displaced = new(options.Folder.Undone);
-        FileChangeUndo undo = new(options.Folder.UndoLog, sinceNs, displaced, tell);
+        FileChangeUndo undo = new(options.Folder.UndoLog, sinceNs, displaced, notices);
         undo.PutBack();
 
         List<ProcessResources> processes = ProcessResources.AllOf(head);
@@ -19,7 +22,7 @@ internal sealed class RestartFiles(
         FileMetadata? metadata = FileMetadata.Of(whole, store.Segments);
         HashSet<string> skipped = outside.Prepare(
             FileMetadata.NamesOf(whole).Concat(metadata?.Names ?? []),
-            [.. new NamedResources(processes).Files.Values.Select(one => one.Path)], displaced, tell);
+            [.. new NamedResources(processes).Files.Values.Select(one => one.Path)], displaced, notices);
         CheckpointImage image = Without(whole, skipped);
         losses.CheckRestored(
             undo.Failed.Where(path => !IsReplaced(path, image, metadata)).Concat(outside.HasMoved ? skipped : []));
@@ -29,7 +32,7 @@ internal sealed class RestartFiles(
         TellDisplaced(whole.Number, displaced, outside.HasMoved);
         if (manifest is not null)
         {
-            ManifestRestore.MakeDirectories(manifest, options.Settings.Files, tell);
+            ManifestRestore.MakeDirectories(manifest, options.Settings.Files, notices);
         }
 
         Dictionary<int, string> files = FileRestore.All(
@@ -43,7 +46,7 @@ internal sealed class RestartFiles(
             metadata.Names.RemoveAll(one => skipped.Contains(one.Path)
                 || !(outside.Has(one.Path) || restored.Contains(SystemPaths.ParentOf(one.Path))));
             MetadataRestore.MakeNames(image, metadata, displaced);
-            MetadataRestore.SetAttributes(image, metadata, tell);
+            MetadataRestore.SetAttributes(image, metadata, notices);
         }
 
         DirectoryStructure.GiveRights(image);
@@ -134,7 +137,7 @@ internal sealed class RestartFiles(
         }
         else if (displaced.Moved.Concat(displaced.Cut).Select(one => one.From).ToArray() is [_, ..] paths)
         {
-            tell(
+            notices.Tell(
                 $"This machine's copies of {UncoveredPaths.Quoted(paths)} differed from checkpoint {number}. What "
                 + $"was replaced is in '{options.Folder.Undone}'.");
         }
@@ -144,7 +147,7 @@ internal sealed class RestartFiles(
     {
         if (cut is [var (from, to), ..])
         {
-            tell(
+            notices.Tell(
                 $"What was appended to '{from}' after checkpoint {number} was moved to '{to}'."
                 + (cut.Count > 1 ? $" The ends of {cut.Count - 1} more files are beside it." : ""));
         }
@@ -154,12 +157,12 @@ internal sealed class RestartFiles(
     {
         foreach ((string from, string to) in moved.Take(ToldMax))
         {
-            tell($"'{from}' was created after checkpoint {number}, and was moved to '{to}'.");
+            notices.Tell($"'{from}' was created after checkpoint {number}, and was moved to '{to}'.");
         }
 
         if (moved.Count > ToldMax)
         {
-            tell($"{moved.Count - ToldMax} more files were moved to '{options.Folder.Undone}'.");
+            notices.Tell($"{moved.Count - ToldMax} more files were moved to '{options.Folder.Undone}'.");
         }
     }
 }

@@ -1,3 +1,5 @@
+using Ccr.Artemis.Storage;
+
 namespace Ccr.Artemis;
 
 /// <summary>
@@ -37,8 +39,8 @@ internal sealed class RestartLosses(CheckpointServerOptions options, RestartRequ
         }
 
         Require(losses, "Nothing was modified.");
-        losses.ForEach(loss => request.Tell($"Warning: {loss}"));
-        LostInput.Warn(head, request.Tell);
+        losses.ForEach(loss => request.Notices.Tell($"Warning: {loss}"));
+        LostInput.Warn(head, request.Notices);
     }
 
     /// <summary>Call it with the paths that could not be restored, while the restart can still be repeated.</summary>

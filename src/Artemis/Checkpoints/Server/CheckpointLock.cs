@@ -100,7 +100,7 @@ internal sealed class CheckpointLock(TimeSpan timeout, TimeProvider time)
             }
 
             AskToYield(holder, branch.Action);
-            await Task.WhenAny(free, Task.Delay(left, time, cancellation)).ConfigureAwait(false);
+            await free.WaitAsync(left, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellation.ThrowIfCancellationRequested();
         }
     }

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Ccr.Artemis;
 
@@ -20,12 +21,8 @@ internal sealed record CheckpointServerOptions
     /// <summary>The path of the Location Server's socket, if the node has one.</summary>
     public string? LocationSocket { get; init; }
 
-    /// <summary>Receives log messages.</summary>
-    public Action<string> Log { get; init; } = static _ => { };
-
     /// <summary>
-    /// Receives the same messages as <see cref="Log"/>, with levels and event ids. <see cref="LogLevel.Error"/> means
-    /// that the program is not protected as configured.
+    /// Receives the log. <see cref="LogLevel.Error"/> means that the program is not protected as configured.
     /// </summary>
     public ILogger? Logger { get; init; }
 
@@ -38,8 +35,8 @@ internal sealed record CheckpointServerOptions
     /// <summary>The clock.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
-    /// <summary>Writes to both <see cref="Logger"/> and <see cref="Log"/>.</summary>
-    internal ILogger Events => new DelegateLogger(Log, Logger);
+    /// <summary><see cref="Logger"/>, or one that discards everything.</summary>
+    internal ILogger Events => Logger ?? NullLogger.Instance;
 
     internal string ServerName => GroupSettings.ServerNameOf(Node, Folder, Folder.Part);
 

@@ -100,7 +100,8 @@ internal sealed class JacketListener : IAsyncDisposable
             }
 
             JacketSignal.Send(pid);
-            await Task.WhenAny(Arrived, Task.Delay(PollInterval, _options.Time, cancellation)).ConfigureAwait(false);
+            await Arrived.WaitAsync(PollInterval, _options.Time, cancellation)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellation.ThrowIfCancellationRequested();
         }
     }

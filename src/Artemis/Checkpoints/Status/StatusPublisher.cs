@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using Ccr.Client;
+using Ccr.Common.Utilities;
 using Ccr.Protocol.Messages;
 using Microsoft.Extensions.Logging;
 
@@ -33,17 +34,17 @@ internal sealed partial class StatusPublisher(CheckpointServerOptions options, s
     internal void Start(Func<GroupStatus, GroupStatus> own, Func<GroupStatus, GroupStatus> withPeer)
     {
         File.Delete(options.Folder.StatusFile); // a killed server may have left "protected"
-        _running = Task.Run(async () =>
-        {
-            while (true)
+
+        // The pause comes first, so that a failover has the processor to itself.
+        _running = new PeriodicJob("the group's status", Interval, options.Time, options.Events).RunAsync(
+            _ =>
             {
-                // The delay comes first, so that a failover has the processor to itself.
-                await Task.Delay(Interval, options.Time, _stopping.Token).ConfigureAwait(false);
                 GroupStatus here = Evaluate(own);
                 Own = here.ToBytes();
                 Publish(withPeer(here));
-            }
-        });
+                return Task.CompletedTask;
+            },
+            _stopping.Token);
     }
 
     /// <summary>Answers the manager's health query.</summary>

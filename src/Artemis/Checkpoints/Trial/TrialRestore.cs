@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Net.Sockets;
+using Ccr.Common.Time;
 
 namespace Ccr.Artemis;
 
@@ -171,29 +172,17 @@ internal sealed class TrialRestore(GroupFolder folder, TimeProvider time)
 
     private async Task GiveWayAsync(CancellationTokenSource wanted)
     {
-        while (!folder.IsRestarting)
-        {
-            await Task.Delay(PollInterval, time, wanted.Token).ConfigureAwait(false);
-        }
-
+        await Poll.UntilAsync(() => folder.IsRestarting, PollInterval, time, wanted.Token).ConfigureAwait(false);
         await wanted.CancelAsync().ConfigureAwait(false);
     }
 
-    private async Task<FileStream> AwaitTurnAsync(CancellationToken cancellation)
-    {
-        while (true)
+    private Task<FileStream> AwaitTurnAsync(CancellationToken cancellation) => Poll.RetryAsync(
+        () =>
         {
             cancellation.ThrowIfCancellationRequested();
-            try
-            {
-                return new FileStream(LockFile, FileMode.OpenOrCreate, FileAccess.Write, FileShare.None);
-            }
-            catch (IOException e) when (e.HResult == Libc.HeldByAnother)
-            {
-                await Task.Delay(PollInterval, time, cancellation).ConfigureAwait(false);
-            }
-        }
-    }
+            return Task.FromResult(new FileStream(LockFile, FileMode.OpenOrCreate, FileAccess.Write, FileShare.None));
+        },
+        e => e is IOException { HResult: Libc.HeldByAnother }, PollInterval, time, cancellation);
 
     private TrialReport Report(TrialState state, string reason) =>
         new(state, reason, _number, time.GetUtcNow().ToUnixTimeMilliseconds()) { MissingDirectories = _missing };

@@ -1,3 +1,4 @@
+using Ccr.Common.Utilities;
 using Microsoft.Extensions.Logging;
 
 namespace Ccr.Artemis;
@@ -106,24 +107,23 @@ internal sealed partial class TrialScheduler : IAsyncDisposable
         TrialState.Pending, "No trial restore has finished yet.", 0,
         _options.Time.GetUtcNow().ToUnixTimeMilliseconds());
 
-    private async Task RunAsync()
+    private Task RunAsync() => new PeriodicJob("the trial restores", PollInterval, _options.Time, _options.Events)
+        .RunAsync(_ => TryIfDueAsync(), _stopping.Token);
+
+    private async Task TryIfDueAsync()
     {
-        while (true)
+        TrialReport before = _report;
+        try
         {
-            await Task.Delay(PollInterval, _options.Time, _stopping.Token).ConfigureAwait(false);
-            TrialReport before = _report;
-            try
+            if (!_options.Folder.IsRestarting && IsDue(before))
             {
-                if (!_options.Folder.IsRestarting && IsDue(before))
-                {
-                    await TryAsync(before).ConfigureAwait(false);
-                }
+                await TryAsync(before).ConfigureAwait(false);
             }
-            catch (Exception e) when (e is not OperationCanceledException)
-            {
-                _endedAt = Now;
-                Publish(before, Pending() with { State = TrialState.Failed, Reason = e.Message });
-            }
+        }
+        catch (Exception e) when (e is not OperationCanceledException)
+        {
+            _endedAt = Now;
+            Publish(before, Pending() with { State = TrialState.Failed, Reason = e.Message });
         }
     }
 

@@ -1,3 +1,5 @@
+using Ccr.Common.Utilities;
+
 namespace Ccr.Artemis;
 
 /// <content>
@@ -23,13 +25,15 @@ internal sealed partial class BackupBranch
         _coversAllFiles = !status.Has(StatusProblem.UncoveredFiles) && !status.Has(StatusProblem.UnrecordedWrites);
 
     /// <param name="trying">How long a checkpoint has been due.</param>
-    private async Task WatchDiskAsync(Func<TimeSpan> trying)
+    private Task WatchDiskAsync(Func<TimeSpan> trying)
     {
         Task<string?>? probe = null;
         long? failsSince = null;
-        while (true)
+        return new PeriodicJob("the watch of the disk", Late / 2, _options.Time, _options.Events)
+            .RunAsync(_ => LookAsync(), _stopping.Token);
+
+        async Task LookAsync()
         {
-            await Task.Delay(Late / 2, _options.Time, _stopping.Token).ConfigureAwait(false);
             string? why = trying() < Late || probe is null ? null
                 : !probe.IsCompleted ? "A write to its disk does not finish."
                 : await probe.ConfigureAwait(false) ?? (_store.HasNoRoom ? "Its disk is full." : null);

@@ -1,4 +1,6 @@
+using Ccr.Artemis.Storage;
 using Ccr.Protocol.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Ccr.Artemis;
 
@@ -74,7 +76,7 @@ internal sealed partial class BackupBranch
     /// were released, so it resumes the program instead.
     /// </summary>
     private async Task YieldToNewerBackupAsync(
-        PrimaryPairing primary, Action<string> tell, CancellationToken cancellation)
+        PrimaryPairing primary, ILogger notices, CancellationToken cancellation)
     {
         long own = _store.Read(state => state.Checkpoints.Select(one => one.Number).DefaultIfEmpty().Max());
         TimeSpan timeout = IsPaired ? AloneAfterDefault : AloneAfterDefault / 4;
@@ -102,7 +104,7 @@ internal sealed partial class BackupBranch
                 $"{found} Resume it there. To accept the loss of the newer one instead, restart with --alone.");
         }
 
-        tell($"{found} That node has not taken over, so the program resumes here.");
+        notices.Tell($"{found} That node has not taken over, so the program resumes here.");
     }
 
     /// <summary>

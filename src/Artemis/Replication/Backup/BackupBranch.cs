@@ -1,5 +1,6 @@
 using Ccr.Client;
 using Ccr.Protocol.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Ccr.Artemis;
 
@@ -78,15 +79,15 @@ internal sealed partial class BackupBranch : ICheckpointParticipant, IAsyncDispo
     }
 
     /// <inheritdoc cref="PrimaryPairing.SettleAsync"/>
-    public async Task StartingAsync(RestartRequest? restart, Action<string> tell, CancellationToken cancellation)
+    public async Task StartingAsync(RestartRequest? restart, ILogger notices, CancellationToken cancellation)
     {
         _sender.EndAgreement();
         if (_primary is not null && _pairing is null)
         {
-            await _primary.SettleAsync(tell, cancellation).ConfigureAwait(false);
+            await _primary.SettleAsync(notices, cancellation).ConfigureAwait(false);
             if (restart is { At: null, IsTakeOver: false } && _options.Folder.Door is null)
             {
-                await YieldToNewerBackupAsync(_primary, tell, cancellation).ConfigureAwait(false);
+                await YieldToNewerBackupAsync(_primary, notices, cancellation).ConfigureAwait(false);
             }
 
             _pairing = Task.Run(() => KeepPairedAsync(_primary), CancellationToken.None);

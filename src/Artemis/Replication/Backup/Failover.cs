@@ -33,7 +33,7 @@ internal sealed class Failover(CheckpointServerOptions options, GroupStore store
             await using (witness.ConfigureAwait(false))
             {
                 string? winner = await witness.AskUntilAnsweredAsync(
-                    () => pairing, null, options.Events.WaitingForWitness, cancellation)
+                    () => pairing, null, options.Events, cancellation)
                     .ConfigureAwait(false);
                 pairing = winner is null ? pairing : pairing.WonBy(winner);
             }
@@ -120,7 +120,7 @@ internal sealed class Failover(CheckpointServerOptions options, GroupStore store
 
         try
         {
-            winner ??= await _witness.ClaimAsync(Unchanged, options.Events.WaitingForWitness, cancellation)
+            winner ??= await _witness.ClaimAsync(Unchanged, options.Events, cancellation)
                 .ConfigureAwait(false);
             _ = Unchanged();
         }

@@ -1,6 +1,9 @@
+using Ccr.Artemis.Storage;
 using Ccr.Client;
+using Ccr.Common.Time;
 using Ccr.Protocol.Messages;
 using Ccr.Transport;
+using Microsoft.Extensions.Logging;
 
 namespace Ccr.Artemis;
 
@@ -33,33 +36,38 @@ internal static class PartnerQuery
     }
 
     /// <summary>Whether that node runs the program or has a checkpoint of it. Waits until it responds.</summary>
-    internal static async Task<bool> HasProgramAsync(
-        CheckpointServerOptions options, Action<string> tell, CancellationToken cancellation)
+    internal static Task<bool> HasProgramAsync(
+        CheckpointServerOptions options, ILogger notices, CancellationToken cancellation)
     {
-        for (bool hasTold = false; ; hasTold = true)
+        bool hasTold = false;
+        return Poll.RetryAsync(AskOnceAsync, Retries, PollInterval * 5, options.Time, cancellation);
+
+        async Task<bool> AskOnceAsync()
         {
-            using CancellationTokenSource timeout = new(BackupLimits.ConnectTimeout, options.Time);
-            using CancellationTokenSource limit =
-                CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
-            try
+            using Deadline limit = new(BackupLimits.ConnectTimeout, options.Time, cancellation);
+            Place place = await FindAsync(options, limit.Token).ConfigureAwait(false);
+            return place.Kind != BackupServer.Kind
+                || !StatusOf(await AskAsync(options, place, limit.Token).ConfigureAwait(false))
+                    .Has(StatusProblem.NoCheckpoint);
+        }
+
+        bool Retries(Exception e)
+        {
+            if (e is not (IOException or CcrRefusedException or OperationCanceledException))
             {
-                Place place = await FindAsync(options, limit.Token).ConfigureAwait(false);
-                return place.Kind != BackupServer.Kind
-                    || !StatusOf(await AskAsync(options, place, limit.Token).ConfigureAwait(false))
-                        .Has(StatusProblem.NoCheckpoint);
-            }
-            catch (Exception e) when (e is IOException or CcrRefusedException or OperationCanceledException)
-            {
-                cancellation.ThrowIfCancellationRequested();
-                if (!hasTold)
-                {
-                    tell(
-                        $"Waiting for {options.Settings.Backup}, which may have checkpoints of this group. Repeat "
-                        + $"this 'artemis up' there, with the same --backup. {e.Message}");
-                }
+                return false;
             }
 
-            await Task.Delay(PollInterval * 5, options.Time, cancellation).ConfigureAwait(false);
+            cancellation.ThrowIfCancellationRequested();
+            if (!hasTold)
+            {
+                hasTold = true;
+                notices.Tell(
+                    $"Waiting for {options.Settings.Backup}, which may have checkpoints of this group. Repeat "
+                    + $"this 'artemis up' there, with the same --backup. {e.Message}");
+            }
+
+            return true;
         }
     }
 
@@ -68,22 +76,29 @@ internal static class PartnerQuery
         CheckpointServerOptions options, TimeSpan timeout, CancellationToken cancellation)
     {
         using Deadline late = new(timeout, options.Time, cancellation);
-        while (!late.Token.IsCancellationRequested)
+        long? newest = null;
+        await Poll.UntilAsync(
+            async () => late.Token.IsCancellationRequested || await TryAskAsync().ConfigureAwait(false),
+            PollInterval, options.Time, cancellation).ConfigureAwait(false);
+        return newest;
+
+        async Task<bool> TryAskAsync()
         {
             try
             {
                 Place place = await FindAsync(options, late.Token).ConfigureAwait(false);
-                return place.Kind != BackupServer.Kind
-                    ? null
-                    : (await AskAsync(options, place, late.Token).ConfigureAwait(false)).Checkpoint;
+                if (place.Kind == BackupServer.Kind)
+                {
+                    newest = (await AskAsync(options, place, late.Token).ConfigureAwait(false)).Checkpoint;
+                }
+
+                return true;
             }
             catch (Exception e) when (e is IOException or CcrRefusedException or OperationCanceledException)
             {
-                await Task.Delay(PollInterval, options.Time, cancellation).ConfigureAwait(false);
+                return false;
             }
         }
-
-        return null;
     }
 
     private static Task<Place> FindAsync(CheckpointServerOptions options, CancellationToken cancellation) =>

@@ -59,8 +59,8 @@ internal sealed class PrimaryMonitor(TimeProvider time)
         int? exitCode;
         while (!IsOver(silence, out exitCode))
         {
-            await Task.WhenAny(Task.Delay(Left(silence), time, cancellation), _switchover.Signaled)
-                .ConfigureAwait(false);
+            await _switchover.Signaled.WaitAsync(Left(silence), time, cancellation)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellation.ThrowIfCancellationRequested();
         }
 

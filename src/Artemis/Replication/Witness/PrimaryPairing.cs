@@ -1,6 +1,9 @@
+using Ccr.Artemis.Storage;
 using Ccr.Client;
+using Ccr.Common.Time;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
+using Microsoft.Extensions.Logging;
 
 namespace Ccr.Artemis;
 
@@ -51,7 +54,7 @@ internal sealed class PrimaryPairing(CheckpointServerOptions options, GroupStore
 
     /// <summary>Before the program starts here.</summary>
     /// <exception cref="CheckpointFailedException">It may not; the message says why.</exception>
-    internal async Task SettleAsync(Action<string> tell, CancellationToken cancellation)
+    internal async Task SettleAsync(ILogger notices, CancellationToken cancellation)
     {
         if (options.Settings.Witness == options.Node)
         {
@@ -69,9 +72,9 @@ internal sealed class PrimaryPairing(CheckpointServerOptions options, GroupStore
         string? winner = pairing.Role switch
         {
             PairingRole.Primary when !hasChanged =>
-                await AskAsync(pairing, isNew: _term.Pairing is null, tell, cancellation).ConfigureAwait(false),
+                await AskAsync(pairing, isNew: _term.Pairing is null, notices, cancellation).ConfigureAwait(false),
             PairingRole.Primary or PairingRole.Backup =>
-                await _witness.ClaimAsync(() => pairing, tell, cancellation).ConfigureAwait(false),
+                await _witness.ClaimAsync(() => pairing, notices, cancellation).ConfigureAwait(false),
             _ => null,
         };
         _term = new Term(winner is null ? pairing : pairing.WonBy(winner).Write(options.Folder));
@@ -127,7 +130,7 @@ internal sealed class PrimaryPairing(CheckpointServerOptions options, GroupStore
     {
         Pairing pairing = Current!;
         string winner = hasResponded ? pairing.Partner : await _witness
-            .ClaimAsync(() => pairing, options.Events.WaitingForWitness, cancellation).ConfigureAwait(false);
+            .ClaimAsync(() => pairing, options.Events, cancellation).ConfigureAwait(false);
         return End(pairing, winner) == PairingRole.Outdated;
     }
 
@@ -253,7 +256,7 @@ internal sealed class PrimaryPairing(CheckpointServerOptions options, GroupStore
 
             if (parts is null || await parts.AreWellAsync(cancellation).ConfigureAwait(false))
             {
-                return await _witness.ClaimAsync(() => Current!, options.Events.WaitingForWitness, cancellation)
+                return await _witness.ClaimAsync(() => Current!, options.Events, cancellation)
                     .ConfigureAwait(false);
             }
 
@@ -281,7 +284,8 @@ internal sealed class PrimaryPairing(CheckpointServerOptions options, GroupStore
         {
             long began = options.Time.GetTimestamp();
             Task<string?> probe = Disk.ProbeAsync();
-            await Task.WhenAny(probe, Task.Delay(SlowDisk, options.Time, cancellation)).ConfigureAwait(false);
+            await ((Task)probe).WaitAsync(SlowDisk, options.Time, cancellation)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             hasFailed |= probe is not { IsCompletedSuccessfully: true, Result: null };
             if (!hasFailed)
             {
@@ -331,31 +335,38 @@ internal sealed class PrimaryPairing(CheckpointServerOptions options, GroupStore
     /// might draw the clients away from a backup that has taken over.
     /// </summary>
     private async Task<string?> AskAsync(
-        Pairing pairing, bool isNew, Action<string> tell, CancellationToken cancellation)
+        Pairing pairing, bool isNew, ILogger notices, CancellationToken cancellation)
     {
-        for (bool hasTold = false; ; hasTold = true)
+        string? winner = null;
+        bool hasTold = false;
+        await Poll.UntilAsync(TryAskAsync, FirstPause, options.Time, cancellation).ConfigureAwait(false);
+        return winner;
+
+        async ValueTask<bool> TryAskAsync()
         {
             try
             {
-                return await _witness.AskAsync(pairing, cancellation).ConfigureAwait(false);
+                winner = await _witness.AskAsync(pairing, cancellation).ConfigureAwait(false);
+                return true;
             }
             catch (IOException failed)
             {
                 if (isNew || await HasBackupAsync(cancellation).ConfigureAwait(false))
                 {
                     options.Events.PrimaryWithoutWitness(pairing.Witness, failed.Message);
-                    return null;
+                    return true;
                 }
 
                 if (!hasTold)
                 {
-                    tell(
+                    hasTold = true;
+                    notices.Tell(
                         $"Waiting for the witness {pairing.Witness} or the backup {pairing.Partner}. If both are "
                         + $"permanently lost, restart with --alone. The witness: {failed.Message}");
                 }
-            }
 
-            await Task.Delay(FirstPause, options.Time, cancellation).ConfigureAwait(false);
+                return false;
+            }
         }
     }
 

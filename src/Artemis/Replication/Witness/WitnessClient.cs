@@ -1,3 +1,6 @@
+using Ccr.Common.Time;
+using Microsoft.Extensions.Logging;
+
 namespace Ccr.Artemis;
 
 /// <summary>
@@ -35,17 +38,22 @@ internal sealed class WitnessClient(CheckpointServerOptions options) : IAsyncDis
     /// <summary>Claims a pairing until the witness answers: a claim whose answer is lost may have won.</summary>
     /// <returns>The winner.</returns>
     internal async Task<string> ClaimAsync(
-        Func<Pairing> pairing, Action<string> tell, CancellationToken cancellation) =>
-        (await AskUntilAnsweredAsync(pairing, options.Node, tell, cancellation).ConfigureAwait(false))!;
+        Func<Pairing> pairing, ILogger notices, CancellationToken cancellation) =>
+        (await AskUntilAnsweredAsync(pairing, options.Node, notices, cancellation).ConfigureAwait(false))!;
 
     /// <summary>
     /// Claims in the name of a node, or without one only asks, until the witness answers. The pairing is read for each
     /// attempt, because it may move to another register meanwhile.
     /// </summary>
     internal async Task<string?> AskUntilAnsweredAsync(
-        Func<Pairing> current, string? node, Action<string> tell, CancellationToken cancellation)
+        Func<Pairing> current, string? node, ILogger notices, CancellationToken cancellation)
     {
-        for (bool hasTold = false; ; hasTold = true)
+        string? winner = null;
+        bool hasTold = false;
+        await Poll.UntilAsync(TryAskAsync, Again, options.Time, cancellation).ConfigureAwait(false);
+        return winner;
+
+        async ValueTask<bool> TryAskAsync()
         {
             Pairing pairing = current();
             try
@@ -55,17 +63,19 @@ internal sealed class WitnessClient(CheckpointServerOptions options) : IAsyncDis
                     await AskAsync(pairing, cancellation).ConfigureAwait(false); // leave no claim in another register
                 }
 
-                return await SendAsync(pairing, node, cancellation).ConfigureAwait(false);
+                winner = await SendAsync(pairing, node, cancellation).ConfigureAwait(false);
+                return true;
             }
             catch (IOException failed)
             {
                 if (!hasTold)
                 {
-                    tell($"Waiting for the witness {pairing.Witness}: {failed.Message}");
+                    hasTold = true;
+                    notices.WaitingForWitness($"Waiting for the witness {pairing.Witness}: {failed.Message}");
                 }
-            }
 
-            await Task.Delay(Again, options.Time, cancellation).ConfigureAwait(false);
+                return false;
+            }
         }
     }
 

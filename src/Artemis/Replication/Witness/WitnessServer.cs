@@ -38,18 +38,6 @@ internal sealed class WitnessServer : IAsyncDisposable
     /// <param name="data">The node's data directory, where the decisions are stored.</param>
     /// <param name="listen">The "ADDRESS:PORT" to listen on. Port 0 means any free port.</param>
     /// <param name="host">The host that other nodes connect to, or null for the listening address.</param>
-    /// <param name="log">Receives log messages.</param>
-    /// <param name="cancellation">Cancels the start.</param>
-    /// <exception cref="IOException">The server cannot start.</exception>
-    /// <exception cref="CcrManagerLostException">The node's manager is unreachable.</exception>
-    public static Task<WitnessServer> StartAsync(
-        string data, string listen, string? host, Action<string> log, CancellationToken cancellation = default) =>
-        StartAsync(data, listen, host, new DelegateLogger(log), cancellation);
-
-    /// <summary>Starts the witness of a node, and logs with levels and event ids.</summary>
-    /// <param name="data">The node's data directory, where the decisions are stored.</param>
-    /// <param name="listen">The "ADDRESS:PORT" to listen on. Port 0 means any free port.</param>
-    /// <param name="host">The host that other nodes connect to, or null for the listening address.</param>
     /// <param name="logger">Receives log messages.</param>
     /// <param name="cancellation">Cancels the start.</param>
     /// <exception cref="IOException">The witness cannot start.</exception>

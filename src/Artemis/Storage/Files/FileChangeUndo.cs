@@ -1,3 +1,5 @@
+using Ccr.Artemis.Storage;
+using Microsoft.Extensions.Logging;
 using Microsoft.Win32.SafeHandles;
 
 namespace Ccr.Artemis;
@@ -9,8 +11,8 @@ namespace Ccr.Artemis;
 /// <param name="before">The notes, and what they kept.</param>
 /// <param name="sinceNs">The time of the checkpoint.</param>
 /// <param name="displaced">Takes what was made since.</param>
-/// <param name="tell">Told what could not be put back.</param>
-internal sealed class FileChangeUndo(UndoLog before, long sinceNs, DisplacedFiles displaced, Action<string> tell)
+/// <param name="notices">Told what could not be put back.</param>
+internal sealed class FileChangeUndo(UndoLog before, long sinceNs, DisplacedFiles displaced, ILogger notices)
 {
     private readonly UndoQueue _notes = new(before.Since(sinceNs));
 
@@ -30,7 +32,8 @@ internal sealed class FileChangeUndo(UndoLog before, long sinceNs, DisplacedFile
             // One after the other.
         }
 
-        _failed.ForEach(one => tell($"'{one.Path}' could not be restored to its state at the checkpoint: {one.Why}"));
+        _failed.ForEach(
+            one => notices.Tell($"'{one.Path}' could not be restored to its state at the checkpoint: {one.Why}"));
     }
 
     /// <summary>Undoes one change; false: there is none left.</summary>

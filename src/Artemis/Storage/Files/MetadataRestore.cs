@@ -1,3 +1,6 @@
+using Ccr.Artemis.Storage;
+using Microsoft.Extensions.Logging;
+
 namespace Ccr.Artemis;
 
 /// <summary>Applies <see cref="FileMetadata"/> in a restart, when the files have their content.</summary>
@@ -39,7 +42,7 @@ internal static class MetadataRestore
     }
 
     /// <summary>The last step, because every new name changes the time of its directory.</summary>
-    internal static void SetAttributes(CheckpointImage image, FileMetadata metadata, Action<string> tell)
+    internal static void SetAttributes(CheckpointImage image, FileMetadata metadata, ILogger notices)
     {
         ExtendedAttributes attributes = new();
         HashSet<string> failed = [];
@@ -72,7 +75,7 @@ internal static class MetadataRestore
 
         if (failed.Count > 0)
         {
-            tell(
+            notices.Tell(
                 $"The owner, permissions, time or extended attributes of {UncoveredPaths.Quoted(failed)} could not be "
                 + "restored. Check the owner and the file system.");
         }

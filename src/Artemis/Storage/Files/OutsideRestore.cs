@@ -1,3 +1,6 @@
+using Ccr.Artemis.Storage;
+using Microsoft.Extensions.Logging;
+
 namespace Ccr.Artemis;
 
 /// <summary>
@@ -18,9 +21,9 @@ internal sealed class OutsideRestore(GroupFolder folder, OutsideList? saved)
     /// <param name="names">Those of the checkpoint.</param>
     /// <param name="read">The files that the program has open for reading.</param>
     /// <param name="displaced">Takes what is removed.</param>
-    /// <param name="tell">Told what cannot be restored. That does not stop a failover.</param>
+    /// <param name="notices">Told what cannot be restored. That does not stop a failover.</param>
     internal HashSet<string> Prepare(
-        IEnumerable<FileMetadata.Name> names, HashSet<string> read, DisplacedFiles displaced, Action<string> tell)
+        IEnumerable<FileMetadata.Name> names, HashSet<string> read, DisplacedFiles displaced, ILogger notices)
     {
         IEnumerable<string> stored = saved?.Paths.Keys.Where(Has) ?? [];
         if (!HasMoved)
@@ -35,7 +38,8 @@ internal sealed class OutsideRestore(GroupFolder folder, OutsideList? saved)
         failed.UnionWith(stored.Where(path => !CanWrite(path)));
         if (failed.Count > 0)
         {
-            tell($"The program's changes to {UncoveredPaths.Quoted(failed)} are lost: this user may not write there.");
+            notices.Tell(
+                $"The program's changes to {UncoveredPaths.Quoted(failed)} are lost: this user may not write there.");
         }
 
         return failed;

@@ -63,7 +63,7 @@ internal static class ManagerSettings
             ServiceNames(configuration).Concat(
                 root.Keys!.Keys.SelectMany(section => configuration.GetSection(section).AsEnumerable())),
             root);
-        reader.Report(SettingsReader.LogTo(logger), isUsed);
+        reader.Report(logger, isUsed);
         IConfiguration read = new AlreadyRead(reader.Values);
         foreach (IConfigurationSection one in read.GetSection(Databases).GetChildren())
         {

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Ccr.Common.Utilities;
 using Microsoft.Extensions.Logging;
 
 namespace Ccr.CcrManager;

@@ -1,6 +1,7 @@
 using Ccr.AtomicActions.Contract;
 using Ccr.CcrManager.Health;
 using Ccr.Client;
+using Ccr.Common.Time;
 
 namespace Ccr.CcrManager;
 
@@ -254,10 +255,8 @@ internal sealed class SlotRunner(TimeProvider time) : IAsyncDisposable
         }
         while (!check.IsCompleted && time.GetElapsedTime(since) < CheckTimeout && !Ask(owner => owner.HasLostStore));
 
-        since = time.GetTimestamp();
-        while (time.GetElapsedTime(since) < SlotTimeout && Ask(owner => owner.IsSlotExpected(check.IsCompleted)))
-        {
-            await Task.Delay(PollPause, time).ConfigureAwait(false);
-        }
+        await Poll.UntilAsync(
+            () => !Ask(owner => owner.IsSlotExpected(check.IsCompleted)), SlotTimeout, PollPause, time,
+            CancellationToken.None).ConfigureAwait(false);
     }
 }

@@ -40,12 +40,11 @@ internal static class FileIdentity
         start.Environment.Clear(); // some variables turn colors on
         try
         {
-            using Process ls = Process.Start(start)!;
-            using StreamReader output = ls.StandardOutput, error = ls.StandardError;
-            string line = await output.ReadToEndAsync(cancellation).ConfigureAwait(false);
-            await ls.WaitForExitAsync(cancellation).ConfigureAwait(false);
-            return ls.ExitCode == 0 && ulong.TryParse(
-                line.TrimStart().Split(' ')[0], NumberStyles.None, CultureInfo.InvariantCulture, out ulong inode)
+            ProcessTextOutput ls = await Process.RunAndCaptureTextAsync(start, cancellation).ConfigureAwait(false);
+            cancellation.ThrowIfCancellationRequested();
+            return ls.ExitStatus.ExitCode == 0 && ulong.TryParse(
+                ls.StandardOutput.TrimStart().Split(' ')[0], NumberStyles.None, CultureInfo.InvariantCulture,
+                out ulong inode)
                 ? inode
                 : null;
         }

@@ -22,9 +22,6 @@ internal static partial class Libc
     internal static partial int chmod(string path, uint mode);
 
     [LibraryImport("libc")]
-    internal static partial int fstatfs(SafeFileHandle file, ref byte result);
-
-    [LibraryImport("libc")]
     internal static partial int ioctl(SafeFileHandle file, nuint request, int argument);
 
     [LibraryImport("libc")]

@@ -20,9 +20,7 @@ internal static class FileOwner
             return Of(path).User == SocketPeer.OwnUserId;
         }
 
-        using Process test = Process.Start("/bin/sh", ["-c", "[ -O \"$1\" ]", "sh", path]);
-        test.WaitForExit();
-        return test.ExitCode == 0;
+        return Process.Run(new ProcessStartInfo("/bin/sh", ["-c", "[ -O \"$1\" ]", "sh", path])).ExitCode == 0;
     }
 
     /// <summary>Gives it to another group; of a symbolic link, that to which it leads.</summary>

@@ -83,9 +83,14 @@ internal sealed class PipeCarrier : Carrier
 
         // What is under way still reaches a peer that reads; one that does not is not waited for.
         _closing.Cancel();
-        Task.WhenAny(_leaving, Task.Delay(TransportLimits.LastWordsMax)).ContinueWith(
-            _ => _pipe.Dispose(), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously,
-            TaskScheduler.Default);
+        _ = DisposePipeAsync();
+
+        async Task DisposePipeAsync()
+        {
+            await _leaving.WaitAsync(TransportLimits.LastWordsMax)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            _pipe.Dispose();
+        }
     }
 
     private async Task WriteAsync(ReadOnlyMemory<byte> octets)

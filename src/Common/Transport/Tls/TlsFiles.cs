@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Ccr.Common.OperatingSystem;
 using Ccr.Protocol;
 
 namespace Ccr.Transport;
@@ -78,11 +79,12 @@ internal static class TlsFiles
     {
         try
         {
-            // As text first: an editor may have saved it with another encoding.
-            string text = NodeFiles.ReadText(file);
-            return text.Contains("-----BEGIN CERTIFICATE-----", StringComparison.Ordinal)
+            // PEM is text, which an editor may have saved in UTF-16. DER is not text.
+            byte[] content = NodeFiles.ReadBytes(file);
+            return StrictText.TryDecode(content, out string? text)
+                && text.Contains("-----BEGIN CERTIFICATE-----", StringComparison.Ordinal)
                 ? X509Certificate2.CreateFromPem(text)
-                : X509CertificateLoader.LoadCertificateFromFile(file);
+                : X509CertificateLoader.LoadCertificate(content);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
         {

@@ -218,7 +218,7 @@ internal sealed class DeadlockDetector
         foreach (XaDatabase database in needed)
         {
             OpenTransaction user = (Array.Find(suspects, one => one.Database == database) ?? suspects[0]).Transaction;
-            _observers.TryAdd(database, new LockObserver(database, user.Log));
+            _observers.TryAdd(database, new LockObserver(database, user.Lines));
             if (_observers[database].IsReady)
             {
                 reads[database] = _observers[database].ReadAsync([.. WaitingTwice(open, database)]);

@@ -1,5 +1,6 @@
 using System.Data.Common;
 using System.Globalization;
+using Ccr.Client;
 
 namespace Ccr.Resources.Xa;
 
@@ -10,7 +11,7 @@ internal sealed record LockReading(List<LockWait> Waits, List<SessionOwner> Publ
 /// The deadlock detector's connection to one database. Its operations run in order, and never throw. A database that
 /// is slow or has failed is left out, and does not delay the others.
 /// </summary>
-internal sealed class LockObserver(XaDatabase database, Action<string> log)
+internal sealed class LockObserver(XaDatabase database, LineLog? log)
 {
     private const int RetryMs = 1_000;
     private const int DeniedRetryMs = 30_000;
@@ -87,7 +88,8 @@ internal sealed class LockObserver(XaDatabase database, Action<string> log)
             if (isDenied && !database.HasLoggedLockViews)
             {
                 database.HasLoggedLockViews = true;
-                log($"Ccr cannot read the lock waits of {database.Name}, so only timeouts end a deadlock that involves "
+                log?.Warn(
+                    $"Ccr cannot read the lock waits of {database.Name}, so only timeouts end a deadlock that involves "
                     + $"it. The DBA guide lists the privileges. {e.Message}");
             }
 

@@ -71,16 +71,17 @@ internal sealed class Decider(XaDatabase database)
         database is { IsOnePhase: true, Local: null } ? DecisionPlace.OnePhaseAlias(number) : number;
 
     /// <summary>Waits until it is known, so that a replica's first transaction does not need the log store.</summary>
-    public Task WaitAsync(AtomicAction action, CancellationToken cancellation)
+    public async Task WaitAsync(AtomicAction action, CancellationToken cancellation)
     {
         if (action.Client.Host is null || Id != 0 || Opened.IsCompleted)
         {
-            return Task.CompletedTask;
+            return;
         }
 
         bool isShort = action.AtManager.WhyNoLog is null && (database.Sessions.Pins || !database.Pool.Driver.CanBypass);
         TimeSpan left = (isShort ? PoolWaitMax : WaitMax) - database.Time.GetElapsedTime(Volatile.Read(ref _openedAt));
-        return Task.WhenAny(Opened, Task.Delay(left.Ticks > 0 ? left : default, database.Time, cancellation));
+        await ((Task)Opened).WaitAsync(left.Ticks > 0 ? left : default, database.Time, cancellation)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>For a one-phase database, whose transactions cannot use the log instead.</summary>

@@ -3,6 +3,8 @@ using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using Ccr.Client;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Ccr.Resources.Xa;
 
@@ -35,8 +37,8 @@ internal sealed partial class OutcomeTable
     /// <summary>Why the database could not decide at the last check, or null.</summary>
     public string? CannotDecideReason => _state?.WhyNot;
 
-    /// <summary>Called with each new reason why the database cannot decide.</summary>
-    public Action<string>? OnObjection { get; set; }
+    /// <summary>Gets each new reason why the database cannot decide.</summary>
+    public ILogger Logger { get; set; } = NullLogger.Instance;
 
     private bool IsCheckDue => database.Time.NowMs() >= Volatile.Read(ref _checkAtMs);
 
@@ -69,7 +71,7 @@ internal sealed partial class OutcomeTable
             Volatile.Write(ref _checkAtMs, database.Time.NowMs() + (now.Number == 0 ? RetryMs : CheckMs));
             if (now.WhyNot is { } why && why != before)
             {
-                OnObjection?.Invoke(why);
+                OnePhaseCannotDecide(Logger, database.Name, why);
             }
         }
 
@@ -142,4 +144,11 @@ internal sealed partial class OutcomeTable
             }
         }
     }
+
+    /// <summary>A one-phase database lacks its tables, or may lose commits.</summary>
+    /// <remarks>Correct what the reason names. Do not drop its tables while branches are prepared.</remarks>
+    [LoggerMessage(1700, LogLevel.Warning,
+        "The one-phase database {Name} cannot store decisions, so no transaction may write to it and to another "
+        + "database. {Reason}")]
+    private static partial void OnePhaseCannotDecide(ILogger logger, string name, string reason);
 }

@@ -1,6 +1,5 @@
 using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
-using System.Runtime.CompilerServices;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 
@@ -14,7 +13,6 @@ internal sealed class OpenTransaction(object owner)
 {
     private static readonly Dictionary<object, OpenTransaction> ByOwner = new(ReferenceEqualityComparer.Instance);
 
-    private static readonly ConditionalWeakTable<CcrServerOptions, LineLog> ServerLines = [];
     private volatile Refusal? _deadlock;
 
     /// <summary>Guards all open transactions, pool queues and tickets. A wait can involve any of them.</summary>
@@ -138,8 +136,7 @@ internal sealed class OpenTransaction(object owner)
     public LineLog? Lines => owner switch
     {
         AtomicAction action => action.Client.Lines,
-        BranchContext { ServerOptions: var server } => ServerLines.GetValue(
-            server, static options => new LineLog(options.Log, options.LoggerFactory, "Ccr.Server")),
+        BranchContext branch => branch.ServerOptions.Lines,
         _ => null,
     };
 

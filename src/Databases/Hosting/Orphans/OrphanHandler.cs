@@ -1,5 +1,6 @@
 using System.Data.Common;
 using Ccr.Client;
+using Ccr.Common.Time;
 using Ccr.Protocol;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -192,17 +193,13 @@ internal sealed class OrphanHandler(DatabaseSet databases, WorkerParts parts, Ma
             throw Refused(RefusalCode.RetryLater, $"{server.Definition.Name}: {why}");
         }
 
-        long since = parts.NowMs;
-        while (await FindAsync(server, name, cancel).ConfigureAwait(false) is not null)
+        if (!await Poll.UntilAsync(
+            async () => await FindAsync(server, name, cancel).ConfigureAwait(false) is null,
+            DatabaseLimits.Patience / 2, TimeSpan.FromMilliseconds(PollMs), parts.Time, cancel).ConfigureAwait(false))
         {
-            if (parts.NowMs - since > DatabaseLimits.Patience.TotalMilliseconds / 2)
-            {
-                throw Refused(RefusalCode.RetryLater,
-                    $"{name} is still prepared at {server.Definition.Name}: its owner is connected and holds it, or "
-                    + "the database refuses to end it (see the manager's log). The manager keeps retrying.");
-            }
-
-            await Task.Delay(TimeSpan.FromMilliseconds(PollMs), parts.Time, cancel).ConfigureAwait(false);
+            throw Refused(RefusalCode.RetryLater,
+                $"{name} is still prepared at {server.Definition.Name}: its owner is connected and holds it, or "
+                + "the database refuses to end it (see the manager's log). The manager keeps retrying.");
         }
     }
 

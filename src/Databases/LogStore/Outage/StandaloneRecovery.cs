@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using Ccr.CcrManager;
 using Ccr.Client;
+using Ccr.Common.Utilities;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
 using Microsoft.Extensions.Logging;

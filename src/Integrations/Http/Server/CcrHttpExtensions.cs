@@ -30,7 +30,7 @@ public static class CcrHttpExtensions
             SettingsReader reader = new(
                 provider.GetRequiredService<IConfiguration>().GetSection(Section).AsEnumerable(),
                 SettingShape.Of(typeof(CcrServiceOptions)).At(Section));
-            reader.Report(SettingsReader.LogTo(provider.GetService<ILogger<CcrService>>()));
+            reader.Report(provider.GetService<ILogger<CcrService>>());
             new ConfigurationBuilder().AddInMemoryCollection(reader.Values).Build().GetSection(Section).Bind(options);
             configure?.Invoke(options);
         });

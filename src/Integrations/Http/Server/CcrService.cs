@@ -1,4 +1,5 @@
 using Ccr.Client;
+using Ccr.Common.Time;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Transport;
@@ -107,13 +108,11 @@ public sealed partial class CcrService : IHostedService, IBranchResource, IAsync
     public async ValueTask DisposeAsync()
     {
         // The web server has stopped, but other replicas still forward the requests of open branches.
-        long since = _time.GetTimestamp();
-        while (Router is { IsListening: true } && _time.GetElapsedTime(since) < DrainMax && Server is { } running
-            && (running.HasBranches || _time.GetElapsedTime(Volatile.Read(ref _activeAt)) < DrainQuiet
-                || Router.Network.SinceOffered < DrainQuiet))
-        {
-            await Task.Delay(DrainPause, _time).ConfigureAwait(false);
-        }
+        await Poll.UntilAsync(
+            () => Router is not { IsListening: true } || Server is not { } running
+                || (!running.HasBranches && _time.GetElapsedTime(Volatile.Read(ref _activeAt)) >= DrainQuiet
+                    && Router.Network.SinceOffered >= DrainQuiet),
+            DrainMax, DrainPause, _time, CancellationToken.None).ConfigureAwait(false);
 
         if (Interlocked.Exchange(ref _server, null) is { } server)
         {

@@ -1,5 +1,6 @@
 using System.Reflection;
 using Ccr.Client;
+using Microsoft.Extensions.Logging;
 using Wolverine;
 using Wolverine.Runtime;
 using Wolverine.Transports;
@@ -14,11 +15,14 @@ internal static class WolverinePrivateApi
         MessagingNames.Contexts.Members.Select(one => one.LoadType()).OfType<Type>().FirstOrDefault()?.Assembly;
 
     /// <summary>Throws if a guarantee would be lost, and logs all other missing members.</summary>
-    public static void Check(Action<string> warn)
+    public static void Check(ILogger logger)
     {
         MessagingNames.Batches.Require(typeof(Envelope).Assembly);
         MessagingNames.Contexts.Require(EfCorePackage);
-        NameTable.Report(MessagingNames.Rows, warn, warn);
+        foreach ((_, string problem) in NameTable.Problems(MessagingNames.Rows))
+        {
+            WolverineLog.WolverineHasChanged(logger, problem);
+        }
     }
 
     /// <summary>The members of a batch. Null unless the envelope stands for a batch.</summary>

@@ -1,3 +1,4 @@
+using Ccr.Client;
 using Ccr.Resources.Xa;
 
 namespace Ccr.SystemTransactions;
@@ -13,7 +14,7 @@ internal sealed class AssistedDatabases : IDisposable
     private static readonly TimeSpan LookAfter = TimeSpan.FromSeconds(1);
 
     private readonly TimeProvider _time;
-    private readonly Action<string> _log;
+    private readonly LineLog _log;
     private readonly PreparedQuery[] _questions;
     private readonly PreparedQuery? _decider;
     private readonly Batcher<AssistedVote> _rounds;
@@ -22,7 +23,7 @@ internal sealed class AssistedDatabases : IDisposable
     private List<DecidedScope> _ended = [];
     private ITimer? _look;
 
-    public AssistedDatabases(IReadOnlyList<XaDatabase> databases, TimeProvider time, Action<string> log)
+    public AssistedDatabases(IReadOnlyList<XaDatabase> databases, TimeProvider time, LineLog log)
     {
         _time = time;
         _log = log;
@@ -85,7 +86,7 @@ internal sealed class AssistedDatabases : IDisposable
         }
         catch (Exception e)
         {
-            _log($"It is unknown whether the last scopes over {Name} are committed in all databases. {e.Message}");
+            _log.Warn($"It is unknown whether the last scopes over {Name} are committed in all databases. {e.Message}");
         }
     }
 

@@ -84,7 +84,7 @@ internal static class AbruptEnd
         {
             if (scope.Action.Find(database.Name) is ISessionBranch branch)
             {
-                await branch.AbortAsync(why, owner.Log).ConfigureAwait(false);
+                await branch.AbortAsync(why, owner.Lines).ConfigureAwait(false);
             }
         }
     }

@@ -1,6 +1,7 @@
 using System.Reflection;
 using System.Transactions;
 using Ccr.Client;
+using Microsoft.Extensions.Logging;
 
 namespace Ccr.SystemTransactions;
 
@@ -18,20 +19,24 @@ internal static class PrivateMembers
     /// <summary>Checks this process: its runtime, and the libraries that are loaded.</summary>
     public static void Report(LineLog log)
     {
-        Report(log.WarnOnce, log.InformOnce, EnlistedDrivers.Known);
-        NameTable.Report(NameTable.Rows, log.WarnOnce, log.InformOnce);
+        Report(log, EnlistedDrivers.Known);
+        foreach ((LogLevel level, string problem) in NameTable.Problems(NameTable.Rows))
+        {
+            log.WriteOnce(level, problem);
+        }
     }
 
     /// <summary>The enlistments are checked by a trial, which shows more than the names of their members.</summary>
-    public static void Report(Action<string> warn, Action<string> inform, RuntimeEnlistments? runtime)
+    public static void Report(LineLog log, RuntimeEnlistments? runtime)
     {
         if (runtime is null)
         {
-            warn(WhyNoScopes);
+            log.WarnOnce(WhyNoScopes);
         }
         else if (!runtime.CanReplace)
         {
-            inform($"Ccr does not change private members of System.Transactions in .NET {Environment.Version}. In "
+            log.InformOnce(
+                $"Ccr does not change private members of System.Transactions in .NET {Environment.Version}. In "
                 + "assisted mode the drivers prepare and commit one after the other, not in parallel.");
         }
     }

@@ -12,8 +12,8 @@ internal sealed class TableRewrittenException(string message) : Exception(messag
 /// <summary>Dumps the databases of a snapshot, a few at a time.</summary>
 /// <param name="folder">Gets the files.</param>
 /// <param name="atOnce">How many dumps run at a time.</param>
-/// <param name="say">Gets the progress.</param>
-internal sealed class BackupDumps(BackupFolder folder, int atOnce, Action<string> say)
+/// <param name="progress">Gets the progress, from several threads.</param>
+internal sealed class BackupDumps(BackupFolder folder, int atOnce, TextWriter progress)
 {
     private static readonly TimeSpan ProgressEvery = TimeSpan.FromSeconds(5), LookEvery = TimeSpan.FromSeconds(0.2);
 
@@ -95,14 +95,18 @@ internal sealed class BackupDumps(BackupFolder folder, int atOnce, Action<string
         await part.CloseAsync();
         locked();
         await dump;
-        say($"{name}: dumped {KilobytesOf(name)} kB.");
+        progress.WriteLine($"{name}: dumped {KilobytesOf(name)} kB.");
     }
 
     private async Task ReportAsync(string name, Task dump)
     {
-        while (await Task.WhenAny(dump, Task.Delay(ProgressEvery)) != dump)
+        while (!dump.IsCompleted)
         {
-            say($"{name}: so far {KilobytesOf(name)} kB.");
+            await dump.WaitAsync(ProgressEvery).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!dump.IsCompleted)
+            {
+                progress.WriteLine($"{name}: so far {KilobytesOf(name)} kB.");
+            }
         }
 
         await dump;

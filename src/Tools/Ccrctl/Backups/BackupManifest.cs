@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Ccr.Transport;
 
 namespace Ccr.Ccrctl.Backups;
 
@@ -31,7 +32,7 @@ internal sealed record BackupManifest(
 
         try
         {
-            using JsonDocument json = JsonDocument.Parse(File.ReadAllText(path));
+            using JsonDocument json = JsonDocument.Parse(NodeFiles.ReadText(path));
             int format = json.RootElement.GetProperty("format").GetInt32();
             return format is 1 or CurrentFormat
                 ? json.Deserialize(ManifestJson.Default.BackupManifest)!

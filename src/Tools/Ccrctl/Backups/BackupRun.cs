@@ -17,7 +17,7 @@ internal sealed class BackupRun(StoreRequest request, BackupOptions options)
 
     private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(30), RetryPause = TimeSpan.FromSeconds(0.5);
 
-    private readonly Lock _printing = new();
+    private readonly TextWriter _progress = TextWriter.Synchronized(request.Terminal.Error);
 
     /// <param name="directory">Gets the backup.</param>
     /// <param name="with">Databases that no slot may list at this time, such as tenants.</param>
@@ -92,7 +92,7 @@ internal sealed class BackupRun(StoreRequest request, BackupOptions options)
     private async Task<BackupManifest> CopyAsync(
         BackupMembers members, BackupOptions how, BackupFolder folder, CancellationToken cancel)
     {
-        BackupDumps dumps = new(folder, how.DumpsAtOnce, Say);
+        BackupDumps dumps = new(folder, how.DumpsAtOnce, _progress);
         for ((int attempt, long began) = (1, Stopwatch.GetTimestamp()); ; attempt++)
         {
             await using BackupSnapshot snapshot = await TakeSnapshotAsync(members, how, cancel);
@@ -199,11 +199,5 @@ internal sealed class BackupRun(StoreRequest request, BackupOptions options)
             : $"The backup in {directory} is complete.");
     }
 
-    private void Say(string progress)
-    {
-        lock (_printing)
-        {
-            request.Terminal.Error.WriteLine(progress);
-        }
-    }
+    private void Say(string progress) => _progress.WriteLine(progress);
 }

@@ -43,11 +43,11 @@ internal static class PgDump
         start.Environment.Remove("PGSERVICE");
         start.Environment.Remove("PGHOSTADDR");
         using Process dump = Start(start);
-        await using CancellationTokenRegistration killing = cancel.Register(dump.Kill);
-        string errors = await dump.StandardError.ReadToEndAsync(CancellationToken.None);
-        await dump.WaitForExitAsync(CancellationToken.None);
+        Task<string> reading = dump.StandardError.ReadToEndAsync(CancellationToken.None);
+        ProcessExitStatus exit = await dump.SafeHandle.WaitForExitOrKillOnCancellationAsync(cancel);
+        string errors = await reading;
         cancel.ThrowIfCancellationRequested();
-        if (dump.ExitCode != 0)
+        if (exit.ExitCode != 0)
         {
             throw new CommandFailedException(ExitCodes.Refused, $"The dump of {member.Name} has failed.")
             {

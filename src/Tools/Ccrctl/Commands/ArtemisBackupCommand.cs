@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Diagnostics;
 using Ccr.Artemis;
 using Ccr.Client;
+using Ccr.Common.Utilities;
 
 namespace Ccr.Ccrctl.Commands;
 

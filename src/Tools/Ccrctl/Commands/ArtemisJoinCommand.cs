@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Diagnostics;
 using Ccr.Artemis;
 using Ccr.Client;
+using Ccr.Common.Utilities;
 using Ccr.Protocol.Names;
 
 namespace Ccr.Ccrctl.Commands;
@@ -67,7 +68,7 @@ internal sealed class ArtemisJoinCommand(ArtemisOptions options)
             Settings = settings,
             Command = words,
             Logger = new ArtemisServerLog(folder, options.Terminal),
-            Tell = line => options.Terminal.Error.WriteLine($"ccrctl: {line}"),
+            Notices = new DelegateLogger(line => options.Terminal.Error.WriteLine($"ccrctl: {line}")),
         };
         return InWordsAsync(() => GroupPart.ServeAsync(request, cancellation));
     }

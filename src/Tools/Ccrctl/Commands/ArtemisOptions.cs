@@ -3,6 +3,7 @@ using System.Globalization;
 using Ccr.Artemis;
 using Ccr.Ccrctl.Nodes;
 using Ccr.Client.Settings;
+using Ccr.Common.Utilities;
 using Ccr.Protocol;
 
 namespace Ccr.Ccrctl.Commands;
@@ -85,7 +86,7 @@ internal sealed class ArtemisOptions(CommandContext context)
         Measure(text, Quantity.Size, long.MaxValue, parse);
 
     public static string? HostOf(ParseResult parse, Option<string?> host) => parse.GetValue(host) is { } typed
-        ? TypedAddress.Host(typed, host.Name, warning => Warn(parse, warning))
+        ? TypedAddress.Host(typed, host.Name, WarningsOf(parse))
         : null;
 
     public static int KeepOf(ParseResult parse, Option<int> keep)
@@ -102,7 +103,7 @@ internal sealed class ArtemisOptions(CommandContext context)
     public static string[] FoldersOf(ParseResult parse, Option<string[]> folders) =>
     [
         .. (parse.GetValue(folders) ?? []).Select(
-            typed => Path.GetFullPath(TypedPath.Expand(typed, folders.Name, warning => Warn(parse, warning)))),
+            typed => Path.GetFullPath(TypedPath.Expand(typed, folders.Name, WarningsOf(parse)))),
     ];
 
     public static string Size(long octets) => octets switch
@@ -145,6 +146,8 @@ internal sealed class ArtemisOptions(CommandContext context)
 
         return taken;
     }
+
+    private static DelegateLogger WarningsOf(ParseResult parse) => new(warning => Warn(parse, warning));
 
     private static void Warn(ParseResult parse, string warning) =>
         parse.InvocationConfiguration.Error.WriteLine($"ccrctl: warning: {warning}");

@@ -5,6 +5,8 @@ using System.Text.Json.Nodes;
 using Ccr.Artemis;
 using Ccr.Ccrctl.Nodes;
 using Ccr.Client;
+using Ccr.Common.Time;
+using Ccr.Common.Utilities;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -144,7 +146,7 @@ internal static class ArtemisRunCommands
                         IsTakeOver = how.IsTakeOver,
                         AcceptsLoss = how.AcceptsLoss,
                         RollBack = SettingsOf(folder).Node is { } node ? RollBackAt(new NodeLayout(node)) : null,
-                        Tell = options.Terminal.Error.WriteLine,
+                        Notices = new DelegateLogger(options.Terminal.Error.WriteLine),
                         Progress = told is null ? null : (done, _) => told(done),
                         Launch = async launch =>
                         {
@@ -217,27 +219,30 @@ internal static class ArtemisRunCommands
     }
 
     /// <summary>A take-over outlasts a manager that is down: nobody else may go on, nobody types it again.</summary>
-    private static async Task<GroupHost> HostAsync(
+    private static Task<GroupHost> HostAsync(
         ArtemisOptions options, GroupFolder folder, GroupSettings settings, bool isTakeOver,
         CancellationToken cancellation)
     {
         ArtemisServerLog log = new(folder, options.Terminal) { IsService = options.Service is not null };
-        for (bool hasTold = false; ; hasTold = true)
-        {
-            try
-            {
-                return await GroupHost.StartAsync(
-                    folder, settings, log, ArtemisDoorCommand.WordsFor(folder), cancellation);
-            }
-            catch (CcrManagerLostException lost) when (isTakeOver)
-            {
-                if (!hasTold)
-                {
-                    options.Terminal.Error.WriteLine($"ccrctl: the take-over waits for the manager: {lost.Message}");
-                }
+        bool hasTold = false;
+        return Poll.RetryAsync(
+            () => GroupHost.StartAsync(folder, settings, log, ArtemisDoorCommand.WordsFor(folder), cancellation),
+            Retries, ManagerAgain, TimeProvider.System, cancellation);
 
-                await Task.Delay(ManagerAgain, cancellation);
+        bool Retries(Exception e)
+        {
+            if (e is not CcrManagerLostException || !isTakeOver)
+            {
+                return false;
             }
+
+            if (!hasTold)
+            {
+                hasTold = true;
+                options.Terminal.Error.WriteLine($"ccrctl: the take-over waits for the manager: {e.Message}");
+            }
+
+            return true;
         }
     }
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Ccr.Artemis;
+using Ccr.Common.Time;
 using Ccr.Protocol;
 
 namespace Ccr.Ccrctl.Commands;
@@ -29,21 +30,20 @@ internal static class ArtemisStatusCommand
         };
         command.SetAction(async (parse, cancellation) =>
         {
-            long until = Environment.TickCount64 + ArtemisOptions.MillisecondsOf(parse.GetValue(wait), parse);
-            while (true)
+            TimeSpan limit = TimeSpan.FromMilliseconds(ArtemisOptions.MillisecondsOf(parse.GetValue(wait), parse));
+            (string Name, GroupStatus Status)[] groups = [];
+            bool isProtected =
+                await Poll.UntilAsync(IsProtected, limit, PollInterval, TimeProvider.System, cancellation);
+            Print(options, parse, groups, isProtected);
+            return isProtected ? ExitCodes.Done : ExitCodes.Refused;
+
+            bool IsProtected()
             {
                 IReadOnlyList<GroupFolder> folders = parse.GetValue(name) is { } one
                     ? [options.FolderOf(parse, one)]
                     : GroupFolder.All(options.DirectoryOf(parse));
-                (string Name, GroupStatus Status)[] groups = [.. folders.Select(one => (one.Name, StatusOf(one)))];
-                bool isProtected = groups.Length > 0 && groups.All(one => one.Status.IsProtected);
-                if (isProtected || Environment.TickCount64 >= until)
-                {
-                    Print(options, parse, groups, isProtected);
-                    return isProtected ? ExitCodes.Done : ExitCodes.Refused;
-                }
-
-                await Task.Delay(PollInterval, cancellation);
+                groups = [.. folders.Select(one => (one.Name, StatusOf(one)))];
+                return groups.Length > 0 && groups.All(one => one.Status.IsProtected);
             }
         });
         return command;

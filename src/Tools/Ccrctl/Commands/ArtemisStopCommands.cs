@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Ccr.Artemis;
+using Ccr.Common.Time;
 
 namespace Ccr.Ccrctl.Commands;
 
@@ -30,10 +31,9 @@ internal static class ArtemisStopCommands
                 folder, parse.GetValue(terminate) ? GroupControl.Terminate : GroupControl.Stop, cancellation);
 
             // The next command may serve the group at once.
-            for (int polls = 0; polls < ExitPolls && server is not null && folder.Server == server; polls++)
-            {
-                await Task.Delay(ExitPollInterval, cancellation);
-            }
+            await Poll.UntilAsync(
+                () => server is null || folder.Server != server, ExitPollInterval * ExitPolls, ExitPollInterval,
+                TimeProvider.System, cancellation);
 
             return Print(options, parse, folder, result);
         });

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Ccr.Artemis;
 using Ccr.Client;
+using Ccr.Common.Utilities;
 using Ccr.Protocol;
 
 namespace Ccr.Ccrctl.Commands;
@@ -133,12 +134,12 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
         int? lastCrash = null;
         if (!parse.GetValue(_program.Anew) && !parse.GetValue(_crashes.Anew))
         {
-            await service.CrashLoop.PauseAsync(Tell, service.Cancellation);
+            await service.CrashLoop.PauseAsync(Notices, service.Cancellation);
         }
 
         for (bool anew = parse.GetValue(_program.Anew); ; anew = false)
         {
-            ServicePlan plan = await ServicePlan.MakeAsync(folder, settings, Tell, service.Cancellation);
+            ServicePlan plan = await ServicePlan.MakeAsync(folder, settings, Notices, service.Cancellation);
             plan = anew && plan.Step == ServiceStep.Restart ? plan with { Step = ServiceStep.Run } : plan;
 
             // The cause may have passed, so each 'up' tries at least once.
@@ -250,7 +251,7 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
         {
             await using GroupHost host = await GroupHost.StartAsync(
                 folder, settings, new ArtemisServerLog(folder, options.Terminal), [], cancellation);
-            RestartRequest request = new() { Tell = Tell, Launch = _ => throw new UnreachableException() };
+            RestartRequest request = new() { Notices = Notices, Launch = _ => throw new UnreachableException() };
             await new InDoubtResolver(host.Server.Options, host.Server.Store, request).RunAsync(cancellation);
         }
     }
@@ -296,6 +297,8 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
 
         return now with { CommandHash = before.CommandHash, Origin = before.Origin };
     }
+
+    private DelegateLogger Notices => new(Tell);
 
     private void Tell(string line) => options.Terminal.Error.WriteLine($"ccrctl: {line}");
 }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Ccr.Artemis;
 using Ccr.Client;
+using Ccr.Common.Utilities;
 
 namespace Ccr.Ccrctl.Commands;
 
@@ -23,7 +24,7 @@ internal static class ArtemisWitnessCommand
             {
                 await using WitnessServer server = await WitnessServer.StartAsync(
                     node, parse.GetRequiredValue(listen), ArtemisOptions.HostOf(parse, host),
-                    line => Log(options.Terminal, line), cancellation);
+                    new DelegateLogger(line => Log(options.Terminal, line)), cancellation);
                 await server.Registered.WaitAsync(cancellation);
                 options.Terminal.Output.WriteLine($"{server.Name} listens on {server.Address}.");
                 await Task.Delay(Timeout.InfiniteTimeSpan, cancellation);

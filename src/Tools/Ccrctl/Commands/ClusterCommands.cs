@@ -8,6 +8,7 @@ using Ccr.Ccrctl.Store;
 using Ccr.Client;
 using Ccr.Client.Settings;
 using Ccr.Clustering;
+using Ccr.Common.Utilities;
 using Ccr.Protocol.Names;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -91,7 +92,8 @@ internal sealed class ClusterCommands(CommandContext context)
         IConfigurationSection section = settings.GetSection(ClusterOptions.Section);
         section.Value = urls.Length > 0 ? urls : section.Value;
         TypedAddress.CheckClusterValue(
-            section.Value, warning => parse.InvocationConfiguration.Error.WriteLine($"ccrctl: warning: {warning}"));
+            section.Value,
+            new DelegateLogger(line => parse.InvocationConfiguration.Error.WriteLine($"ccrctl: warning: {line}")));
         return ClusterOptions.Read(section) is { Etcd.Count: > 0 } named ? named.Check()
             : MemberFile.Read(NodeOf(parse))?.Cluster
                 ?? throw new ArgumentException("The node is in no cluster. Name one with --cluster or --config.");
@@ -100,10 +102,16 @@ internal sealed class ClusterCommands(CommandContext context)
     /// <summary>As the services read them: the file, and then the variables.</summary>
     private IConfiguration SettingsOf(ParseResult parse)
     {
-        byte[] file = parse.GetValue(_config) is not { } path ? "{}"u8.ToArray()
-            : LimitedInput.ReadFile(TypedPath.Expand(path), FileBytesMax)
-                ?? throw new ArgumentException(LimitedInput.TooLarge($"The file '{path}'", FileBytesMax));
-        using MemoryStream json = new(Encoding.UTF8.GetBytes(LimitedInput.TextOf(file)));
+        string text = "{}";
+        if (parse.GetValue(_config) is { } path)
+        {
+            string named = $"The file '{path}'";
+            byte[] file = LimitedInput.ReadFile(TypedPath.Expand(path), FileBytesMax)
+                ?? throw new ArgumentException(LimitedInput.TooLarge(named, FileBytesMax));
+            text = UserInput.TextOf(file, named);
+        }
+
+        using MemoryStream json = new(Encoding.UTF8.GetBytes(text));
         IConfiguration read = new ConfigurationBuilder().AddJsonStream(json).Build();
         return new ConfigurationBuilder().AddConfiguration(read).AddEnvironmentVariables("CCR_").Build();
     }

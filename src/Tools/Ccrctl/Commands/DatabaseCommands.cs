@@ -83,7 +83,7 @@ internal static class DatabaseCommands
             string added = parse.GetRequiredValue(name);
             string doubts = await manager.RegisterDatabaseAsync(
                 added, parse.GetRequiredValue(kind),
-                text == "-" ? context.Terminal.Input.ReadToEnd().TrimStart('\uFEFF').Trim() : text,
+                text == "-" ? context.Terminal.Input.ReadToEnd().Trim() : text,
                 parse.GetValue(driver) ?? "", parse.GetValue(path) is { } file ? Path.GetFullPath(file) : "",
                 cancellation);
             return Report(context, parse, $"{added} is registered. {doubts}".TrimEnd());

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Ccr.Asn1;
 using Ccr.Ccrctl.Frames;
-using Ccr.Client.Settings;
 using Ccr.Osi;
 
 namespace Ccr.Ccrctl.Commands;
@@ -97,7 +96,7 @@ internal static class DecodeCommand
 
             string text = hex.Length > 0
                 ? string.Join(' ', hex)
-                : LimitedInput.TextOf(await input.ReadDataAsync(null, cancellation));
+                : await input.ReadTextAsync(null, cancellation);
             return Hex.Read(text) ?? throw new CommandFailedException(
                 ExitCodes.Usage, "The input is not hexadecimal. For binary data use --file FILE.");
         }

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Ccr.Ccrctl.Nodes;
 using Ccr.Client;
+using Ccr.Common.Time;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Ccrctl.Commands;
@@ -79,12 +80,17 @@ internal static class DrainCommand
     {
         // A report is no snapshot: a transaction can move from its application to the manager between two of its parts.
         long since = Stopwatch.GetTimestamp();
-        for (bool wasClear = false, hasTold = false; ; await Task.Delay(PollMs, cancellation))
+        string[] waiting = [];
+        bool wasClear = false, hasTold = false;
+        await Poll.UntilAsync(IsOverAsync, TimeSpan.FromMilliseconds(PollMs), TimeProvider.System, cancellation);
+        return waiting;
+
+        async ValueTask<bool> IsOverAsync()
         {
-            string[] waiting = [.. WaitingFor(await manager.HealthAsync(cancellation))];
+            waiting = [.. WaitingFor(await manager.HealthAsync(cancellation))];
             if (waiting.Length == 0 ? wasClear : Stopwatch.GetElapsedTime(since) >= limit)
             {
-                return waiting;
+                return true;
             }
 
             wasClear = waiting.Length == 0;
@@ -93,6 +99,8 @@ internal static class DrainCommand
                 hasTold = true;
                 terminal.Error.WriteLine($"New transactions are rejected. Waiting. {string.Join(' ', waiting)}");
             }
+
+            return false;
         }
     }
 

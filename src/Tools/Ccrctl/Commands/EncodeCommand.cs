@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Ccr.Ccrctl.Frames;
-using Ccr.Client.Settings;
 
 namespace Ccr.Ccrctl.Commands;
 
@@ -25,8 +24,7 @@ internal static class EncodeCommand
             new("encode", "Convert the JSON of decode --json back to BER") { file, output };
         command.SetAction(async (parse, cancellation) =>
         {
-            string text = LimitedInput.TextOf(
-                await context.Terminal.UserInput.ReadDataAsync(parse.GetValue(file), cancellation));
+            string text = await context.Terminal.UserInput.ReadTextAsync(parse.GetValue(file), cancellation);
             byte[][] frames = [.. Objects(text).Select(FrameText.Encode)];
             if (parse.GetValue(output) is FileInfo target)
             {

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using Ccr.Common.Utilities;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Files;
@@ -43,7 +44,7 @@ internal static class PromisesCommand
             try
             {
                 using FilePromises promises = await FilePromises.OpenAsync(
-                    context.Node(parse), context.Terminal.Error.WriteLine, cancellation);
+                    context.Node(parse), new DelegateLogger(context.Terminal.Error.WriteLine), cancellation);
                 return parse.GetValue(id) is { } one
                     ? await EndAsync(context, parse, promises, one, parse.GetValue(commit), confirmation)
                     : List(context, parse, promises);

@@ -85,7 +85,7 @@ internal static class RunCommand
 
     private static string WhatOf(StepResult result) => result.Step.Verb switch
     {
-        FileVerb.Read => result.Content?.TrimStart('\uFEFF').TrimEnd('\r', '\n') ?? "(there is no such file)",
+        FileVerb.Read => result.Content?.TrimEnd('\r', '\n') ?? "(there is no such file)",
         FileVerb.Add => string.Create(CultureInfo.InvariantCulture, $"{result.Before} -> {result.After}"),
         FileVerb.Write => "written",
         FileVerb.Append => "appended to",

@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Ccr.Ccrctl.Nodes;
 using Ccr.Ccrctl.SystemServices;
 using Ccr.Client;
+using Ccr.Common.Time;
 using Ccr.Os;
 using Ccr.Protocol;
 using Ccr.Protocol.Names;
@@ -58,16 +59,14 @@ internal sealed class ServiceCommands(CommandContext context)
         try
         {
             await services.StartAsync(cancellation);
-            long began = Stopwatch.GetTimestamp();
-            while (!await AnswersAsync(new NodeLayout(settings.Data), cancellation))
+            bool answers = false;
+            await Poll.UntilAsync(
+                async () => (answers = await AnswersAsync(new NodeLayout(settings.Data), cancellation))
+                    || (await services.StatesAsync(cancellation)).Any(one => one.State == ServiceState.Stopped),
+                StartLimit, Pause, TimeProvider.System, cancellation);
+            if (!answers)
             {
-                if (Stopwatch.GetElapsedTime(began) > StartLimit
-                    || (await services.StatesAsync(cancellation)).Any(one => one.State == ServiceState.Stopped))
-                {
-                    throw new IOException("Its manager does not answer.");
-                }
-
-                await Task.Delay(Pause, cancellation);
+                throw new IOException("Its manager does not answer.");
             }
         }
         catch (IOException failure)

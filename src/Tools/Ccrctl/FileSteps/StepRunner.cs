@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Ccr.Client;
 using Ccr.Client.Settings;
+using Ccr.Common.OperatingSystem;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Files;
 
@@ -24,7 +25,7 @@ internal sealed class StepRunner(CcrFiles files, AtomicAction action)
         switch (step.Verb)
         {
             case FileVerb.Read:
-                return new StepResult(step, await ReadAsync(step, false, cancellation));
+                return new StepResult(step, await ReadTextAsync(step, false, cancellation));
             case FileVerb.Write:
                 await files.ReplaceAsync(
                     action, step.Server, step.Path, await ContentOfAsync(step, cancellation), cancellation);
@@ -43,7 +44,7 @@ internal sealed class StepRunner(CcrFiles files, AtomicAction action)
                 return new StepResult(step);
             case FileVerb.Missing:
                 Require(
-                    await ReadAsync(step, true, cancellation) is null,
+                    await files.ReadAsync(action, step.Server, step.Path, true, cancellation) is null,
                     $"{step.Name} exists, but was expected to be missing.");
                 return new StepResult(step);
             default:
@@ -53,17 +54,17 @@ internal sealed class StepRunner(CcrFiles files, AtomicAction action)
 
     private async Task<StepResult> AddAsync(FileStep step, CancellationToken cancellation)
     {
-        SavedText saved = await SavedAsync(step, cancellation)
+        string saved = await ReadTextAsync(step, true, cancellation)
             ?? throw Refused($"{step.Name} does not exist: write a number to it first.");
         Require(
-            FileStep.TryNumber(saved.Text.Trim(), out decimal before),
-            $"{step.Name} holds no number, but '{Short(saved.Text)}'.");
+            FileStep.TryNumber(saved.Trim(), out decimal before),
+            $"{step.Name} holds no number, but '{Short(saved)}'.");
         decimal after = before + step.Amount;
         Require(
             step.Least is not { } least || after >= least,
             $"{step.Name} holds {Invariant(before)}: adding {Invariant(step.Amount)} would leave less than"
             + $" {Invariant(step.Least ?? 0)}.");
-        string text = saved.Mark + Invariant(after) + saved.LineEnd;
+        string text = Invariant(after) + (saved.EndsWith("\r\n", StringComparison.Ordinal) ? "\r\n" : "\n");
         await files.ReplaceTextAsync(action, step.Server, step.Path, text, cancellation);
         return new StepResult(step, Before: before, After: after);
     }
@@ -71,23 +72,37 @@ internal sealed class StepRunner(CcrFiles files, AtomicAction action)
     private async Task ExpectAsync(FileStep step, CancellationToken cancellation)
     {
         byte[] expected = await ContentOfAsync(step, cancellation);
-        byte[]? found = await files.ReadAsync(action, step.Server, step.Path, true, cancellation);
+        byte[] found = await files.ReadAsync(action, step.Server, step.Path, true, cancellation)
+            ?? throw Refused($"{step.Name} does not exist.");
+        if (found.AsSpan().SequenceEqual(expected))
+        {
+            return;
+        }
+
+        if (!StrictText.TryDecode(found, out string? text))
+        {
+            throw Refused($"{step.Name} is not text, and not what was expected.");
+        }
+
         Require(
-            found is not null && (found.AsSpan().SequenceEqual(expected)
-                || (SavedText.Of(found) is { } saved && saved.Plain == SavedText.Of(expected)?.Plain)),
-            found is null ? $"{step.Name} does not exist."
-                : $"{step.Name} holds '{Short(Encoding.UTF8.GetString(found))}', not what was expected.");
+            StrictText.TryDecode(expected, out string? wanted) && Plain(text) == Plain(wanted),
+            $"{step.Name} holds '{Short(text)}', not what was expected.");
     }
 
-    private async Task<SavedText?> SavedAsync(FileStep step, CancellationToken cancellation)
+    private async Task<string?> ReadTextAsync(FileStep step, bool forUpdate, CancellationToken cancellation)
     {
-        byte[]? octets = await files.ReadAsync(action, step.Server, step.Path, true, cancellation);
-        return octets is null ? null : SavedText.Of(octets)
-            ?? throw Refused($"{step.Name} holds text in UTF-16: save it as UTF-8.");
+        try
+        {
+            return await files.ReadTextAsync(action, step.Server, step.Path, forUpdate, cancellation);
+        }
+        catch (InvalidDataException e)
+        {
+            throw Refused(e.Message);
+        }
     }
 
-    private Task<string?> ReadAsync(FileStep step, bool forUpdate, CancellationToken cancellation) =>
-        files.ReadTextAsync(action, step.Server, step.Path, forUpdate, cancellation);
+    /// <summary>The text without its last line ends, and with all others alike.</summary>
+    private static string Plain(string text) => text.Replace("\r\n", "\n", StringComparison.Ordinal).TrimEnd('\n');
 
     private static async Task<byte[]> ContentOfAsync(FileStep step, CancellationToken cancellation)
     {

@@ -1,12 +1,12 @@
 using System.Buffers;
-using Ccr.Client.Settings;
+using Ccr.Common.OperatingSystem;
 
 namespace Ccr.Ccrctl.Frames;
 
 /// <summary>Hexadecimal digits as people paste them: with spaces, line breaks, colons, or 0x in front.</summary>
 internal static class Hex
 {
-    private static readonly SearchValues<char> Separators = SearchValues.Create(" \t\r\n:,-\u00A0\uFEFF");
+    private static readonly SearchValues<char> Separators = SearchValues.Create(" \t\r\n:,-\u00A0");
     private static readonly SearchValues<char> Digits = SearchValues.Create("0123456789abcdefABCDEF");
 
     /// <summary>Reads them; null when there is anything else.</summary>
@@ -34,12 +34,6 @@ internal static class Hex
     }
 
     /// <summary>What a file holds: hexadecimal text, or the octets themselves.</summary>
-    public static byte[] Content(byte[] file)
-    {
-        // The beginning tells most binary files from text, without decoding all of a large one.
-        string start = LimitedInput.TextOf(file[..Math.Min(file.Length, 64)]);
-        return start.Any(c => char.IsControl(c) && !char.IsWhiteSpace(c))
-            ? file
-            : Read(LimitedInput.TextOf(file), ExitCodes.Refused) ?? file;
-    }
+    public static byte[] Content(byte[] file) =>
+        StrictText.TryDecode(file, out string? text) ? Read(text, ExitCodes.Refused) ?? file : file;
 }

@@ -131,11 +131,6 @@ internal sealed class OperatorClient : IAsyncDisposable
     public Task<string> ScanDatabasesAsync(CancellationToken cancellation) =>
         OrderAsync(r => new ScanDatabases(r), cancellation);
 
-    /// <summary>Ends one prepared branch; answers with the manager's sentence.</summary>
-    public Task<string> ResolveOrphanAsync(
-        string database, string name, OrphanDecision decision, CancellationToken cancellation) =>
-        OrderAsync(r => new ResolveOrphan(r, database, name, decision, Environment.UserName), cancellation);
-
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => _requests.DisposeAsync();
 

@@ -1,4 +1,4 @@
-using System.Collections.Concurrent;
+using Ccr.Common.Transport;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Messages;
 using Ccr.Transport;
@@ -20,16 +20,15 @@ internal sealed class RequestConnection<TMessage> : IFrameSink, IAsyncDisposable
 
     private readonly FrameDecoder<TMessage> _decode;
     private readonly string _who;
-    private readonly ConcurrentDictionary<long, TaskCompletionSource<TMessage>> _waiting = new();
+    private readonly PendingRequests<TMessage> _pending;
     private FramedConnection? _connection;
-    private string? _closed;
     private string? _farewell;
-    private long _lastReference;
 
     private RequestConnection(FrameDecoder<TMessage> decode, string who)
     {
         _decode = decode;
         _who = who;
+        _pending = new(Lost);
     }
 
     /// <exception cref="CommandFailedException">Nobody answers there.</exception>
@@ -50,20 +49,14 @@ internal sealed class RequestConnection<TMessage> : IFrameSink, IAsyncDisposable
     }
 
     /// <summary>A number that no request of this connection had.</summary>
-    public long NextReference() => Interlocked.Increment(ref _lastReference);
+    public long NextReference() => _pending.NextReference();
 
     /// <summary>Sends a request and waits for the answer with its number.</summary>
     public async Task<TMessage> AskAsync(long reference, TMessage request, CancellationToken cancellation)
     {
-        TaskCompletionSource<TMessage> answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        _waiting[reference] = answer;
+        TaskCompletionSource<TMessage> answer = _pending.Add(reference);
         _connection!.Send(request);
         _connection.Flush();
-        if (Volatile.Read(ref _closed) is string reason)
-        {
-            answer.TrySetException(Lost(reason));
-        }
-
         try
         {
             return await answer.Task.WaitAsync(AnswerLimit, cancellation).ConfigureAwait(false);
@@ -77,7 +70,7 @@ internal sealed class RequestConnection<TMessage> : IFrameSink, IAsyncDisposable
         }
         finally
         {
-            _waiting.TryRemove(reference, out _);
+            _pending.Remove(reference);
         }
     }
 
@@ -91,25 +84,13 @@ internal sealed class RequestConnection<TMessage> : IFrameSink, IAsyncDisposable
         }
 
         long reference = message is IReferenceMessage numbered ? numbered.Reference : Unnumbered;
-        if (_waiting.TryRemove(reference, out TaskCompletionSource<TMessage>? answer))
-        {
-            answer.TrySetResult(message);
-        }
-        else if (message is RequestRefused { Reference: Unnumbered } unasked)
+        if (!_pending.TryAnswer(reference, message) && message is RequestRefused { Reference: Unnumbered } unasked)
         {
             _farewell = unasked.Refusal.Text; // the connection is closed next, and this says why
         }
     }
 
-    void IFrameSink.OnClosed(FramedConnection connection, string reason)
-    {
-        reason = _farewell ?? reason;
-        Volatile.Write(ref _closed, reason);
-        foreach (TaskCompletionSource<TMessage> answer in _waiting.Values)
-        {
-            answer.TrySetException(Lost(reason));
-        }
-    }
+    void IFrameSink.OnClosed(FramedConnection connection, string reason) => _pending.Close(_farewell ?? reason);
 
     public async ValueTask DisposeAsync()
     {

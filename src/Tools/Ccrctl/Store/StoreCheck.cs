@@ -1,6 +1,7 @@
 using Ccr.Ccrctl.Messages;
 using Ccr.Client;
 using Ccr.Client.Settings;
+using Ccr.Common.Time;
 using Ccr.Protocol;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Databases;
@@ -29,20 +30,17 @@ internal static class StoreCheck
             : 0;
 
         (StoredSlot Slot, string Liveness)[] slots = await StoreStatus.WatchAsync(store, null, cancel);
-        List<(string Database, PreparedBranch Branch)> shown;
-        Branch[] branches;
-        while (true)
+        List<(string Database, PreparedBranch Branch)> shown = [];
+        Branch[] branches = [];
+        async ValueTask<bool> KnowsAgesAsync()
         {
             shown = await databases.ScanAsync(null, cancel);
             branches = [.. shown.Where(one => !one.Branch.IsForeign)
                 .Select(one => new Branch(one.Database, one.Branch, AgeOf(one.Branch)))];
-            if (!branches.Any(one => one is { Found.Age: null, IsOld: false, AgeMs: > 0 }))
-            {
-                break;
-            }
-
-            await Task.Delay(LookMs, cancel);
+            return !branches.Any(one => one is { Found.Age: null, IsOld: false, AgeMs: > 0 });
         }
+
+        await Poll.UntilAsync(KnowsAgesAsync, TimeSpan.FromMilliseconds(LookMs), TimeProvider.System, cancel);
 
         HealthFindings findings = new(store.Name, null);
         if (slots.Length == 0)
@@ -94,16 +92,23 @@ internal static class StoreCheck
         foreach (IGrouping<string, PreparedBranch> old in shown
             .Where(one => ForeignBranchWatch.IsOld(one.Branch)).GroupBy(one => one.Database, one => one.Branch))
         {
-            while (await databases.LocksAsync(old.Key, cancel) is { } locks)
+            await Poll.UntilAsync(TryReportAsync, TimeSpan.FromMilliseconds(LookMs), TimeProvider.System, cancel);
+
+            async ValueTask<bool> TryReportAsync()
             {
-                if (Environment.TickCount64 >= endMs || locks.Any(
-                    one => one.SessionsBlocked > 0 && old.Any(branch => branch.NativeName == one.NativeName)))
+                if (await databases.LocksAsync(old.Key, cancel) is not { } locks)
                 {
-                    new ForeignBranchWatch().Report(findings, old.Key, old, locks, Environment.TickCount64);
-                    break;
+                    return true;
                 }
 
-                await Task.Delay(LookMs, cancel);
+                bool isDue = Environment.TickCount64 >= endMs || locks.Any(
+                    one => one.SessionsBlocked > 0 && old.Any(branch => branch.NativeName == one.NativeName));
+                if (isDue)
+                {
+                    new ForeignBranchWatch().Report(findings, old.Key, old, locks, Environment.TickCount64);
+                }
+
+                return isDue;
             }
         }
     }

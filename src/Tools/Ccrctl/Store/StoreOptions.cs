@@ -77,7 +77,7 @@ internal sealed class StoreOptions(CommandContext context, string? meaning = nul
         }
 
         string? variable = VariableIn(text);
-        text = text == "-" ? context.Terminal.Input.ReadToEnd().TrimStart('\uFEFF').Trim()
+        text = text == "-" ? context.Terminal.Input.ReadToEnd().Trim()
             : variable is null ? text
             : context.Terminal.Variable(variable) is [_, ..] value ? value
             : throw new CommandFailedException(

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using Ccr.Clustering;
+using Ccr.Common.Time;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
 
@@ -80,23 +81,24 @@ internal sealed class StoreRecovery(StoreRequest request, bool discards)
     /// <summary>Waits for those that were found. A database that was not scanned has been named before.</summary>
     private static async Task<int> RemainingAsync(StoredSlot[] slots, StoreOrphans databases, CancellationToken cancel)
     {
-        for (long sinceMs = Environment.TickCount64; ;)
+        int count = 0;
+        await Poll.UntilAsync(
+            IsNoneLeftAsync, TimeSpan.FromMilliseconds(WaitMs), TimeSpan.FromMilliseconds(LookMs), TimeProvider.System,
+            cancel);
+        return count;
+
+        async ValueTask<bool> IsNoneLeftAsync()
         {
             // A replica may take an accepted slot for new transactions, in a higher epoch.
             int failures = databases.Failures.Count;
-            int count = (await databases.ScanAsync(null, cancel)).Count(one => slots.Any(slot =>
+            count = (await databases.ScanAsync(null, cancel)).Count(one => slots.Any(slot =>
                 StoreBranches.EpochOf(one.Branch, slot.Row.Log) <= slot.Row.Epoch + ClusterAdmin.EpochsSkipped));
             if (databases.Failures.Count > failures)
             {
                 throw new CommandFailedException(ExitCodes.Unreachable, databases.Failures[^1].Why);
             }
 
-            if (count == 0 || Environment.TickCount64 - sinceMs > WaitMs)
-            {
-                return count;
-            }
-
-            await Task.Delay(LookMs, cancel);
+            return count == 0;
         }
     }
 

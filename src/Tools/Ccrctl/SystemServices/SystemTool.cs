@@ -11,15 +11,9 @@ internal class SystemTool
     {
         try
         {
-            using Process tool = Process.Start(new ProcessStartInfo(command[0], command[1..])
-            {
-                RedirectStandardOutput = true,
-                RedirectStandardError = true,
-            })!;
-            string[] said = await Task.WhenAll(
-                tool.StandardOutput.ReadToEndAsync(cancellation), tool.StandardError.ReadToEndAsync(cancellation));
-            await tool.WaitForExitAsync(cancellation);
-            return (tool.ExitCode, string.Concat(said).Trim());
+            ProcessTextOutput tool = await Process.RunAndCaptureTextAsync(command[0], command[1..], cancellation);
+            cancellation.ThrowIfCancellationRequested();
+            return (tool.ExitStatus.ExitCode, (tool.StandardOutput + tool.StandardError).Trim());
         }
         catch (Win32Exception missing)
         {

@@ -1,4 +1,4 @@
-using System.Text;
+using Ccr.Common.OperatingSystem;
 
 namespace Ccr.Sidecar;
 
@@ -8,7 +8,7 @@ internal sealed class LineReader(Stream stream)
     private readonly Wire _wire = new(stream);
 
     /// <summary>Returns the next line that is not blank, or null at the end. A line needs its newline.</summary>
-    /// <exception cref="FormatException">The line is too long.</exception>
+    /// <exception cref="FormatException">The line is too long, or is not text.</exception>
     public async Task<string?> ReadAsync()
     {
         while (true)
@@ -21,11 +21,16 @@ internal sealed class LineReader(Stream stream)
 
             if (end >= 0)
             {
-                string line = Encoding.UTF8.GetString(_wire.Input[..end]).TrimStart('\uFEFF').Trim();
+                bool isText = StrictText.TryDecode(_wire.Input[..end], out string? line);
                 _wire.Consume(end + 1);
-                if (line != "")
+                if (!isText)
                 {
-                    return line;
+                    throw new FormatException("A line is not valid UTF-8 text. Send it as UTF-8.");
+                }
+
+                if (!string.IsNullOrWhiteSpace(line))
+                {
+                    return line.Trim();
                 }
             }
             else if (_wire.HasEnded)

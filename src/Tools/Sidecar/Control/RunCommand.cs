@@ -151,9 +151,7 @@ internal static class RunCommand
         // These would lead libpq to another server.
         start.Environment.Remove("PGHOSTADDR");
         start.Environment.Remove("PGSERVICE");
-        using Process process = Process.Start(start)!;
-        await process.WaitForExitAsync();
-        return process.ExitCode;
+        return (await Process.RunAsync(start)).ExitCode;
     }
 
     private static int End(int code, string text)

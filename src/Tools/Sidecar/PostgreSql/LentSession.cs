@@ -115,7 +115,7 @@ internal sealed class LentSession
     {
         await _stream.DisposeAsync();
         Task ending = Task.WhenAll(
-            isBusy ? ((ISessionBranch)_connection.Branch).AbortAsync(why.Message, static _ => { }) : Task.CompletedTask,
+            isBusy ? ((ISessionBranch)_connection.Branch).AbortAsync(why.Message, null) : Task.CompletedTask,
             SetRunning(false));
         await ending.WaitAsync(Patience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _cancelling = Task.CompletedTask; // it can no longer hit a commit

@@ -1,5 +1,6 @@
 using Ccr.Artemis.Tests.Support;
 using Ccr.Client;
+using Ccr.Common.Utilities;
 using Ccr.Protocol.Messages;
 using Ccr.TestSupport;
 using Ccr.Transport;
@@ -261,7 +262,8 @@ public sealed class BackupTests
     {
         await using BackupBench bench = await BackupBench.StartAsync();
         await using WitnessServer witness =
-            await WitnessServer.StartAsync(bench.Osaka.Folder, "127.0.0.1:0", null, bench.Logged.Enqueue);
+            await WitnessServer.StartAsync(
+                bench.Osaka.Folder, "127.0.0.1:0", null, new DelegateLogger(bench.Logged.Enqueue));
         await witness.Registered.WaitAsync(TimeSpan.FromSeconds(30));
         await bench.Server.DisposeAsync();
         await bench.StartServerAsync(witness: "osaka");

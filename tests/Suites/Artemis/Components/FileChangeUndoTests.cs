@@ -1,3 +1,5 @@
+using Ccr.Common.Utilities;
+
 namespace Ccr.Artemis.Tests;
 
 /// <summary>Files by name, put back by notes as the jacket writes them.</summary>
@@ -113,7 +115,7 @@ public sealed class FileChangeUndoTests : IDisposable
     }
 
     private FileChangeUndo Undoing(List<string> told) =>
-        new(new UndoLog(In("before")), 0, new DisplacedFiles(In("undone")), told.Add);
+        new(new UndoLog(In("before")), 0, new DisplacedFiles(In("undone")), new DelegateLogger(told.Add));
 
     private void Note(string name, string path) => File.CreateSymbolicLink(In("before/" + name), In(path));
 

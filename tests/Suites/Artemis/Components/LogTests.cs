@@ -1,6 +1,7 @@
 using System.Reflection;
 using Ccr.Artemis.Tests.Support;
 using Ccr.Client;
+using Ccr.Common.Utilities;
 using Ccr.TestSupport;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Testing;

@@ -1,5 +1,6 @@
 using Ccr.Artemis.Tests.Support;
 using Ccr.Client;
+using Ccr.Common.Utilities;
 using Ccr.TestSupport;
 
 namespace Ccr.Artemis.Tests;
@@ -224,7 +225,7 @@ public sealed class RestartTests
             At = at,
             IsTakeOver = isTakeOver,
             AcceptsLoss = acceptsLoss,
-            Tell = line => told.TrySetResult(line),
+            Notices = new DelegateLogger(line => told.TrySetResult(line)),
             RollBack = rollBack is null
                 ? null
                 : (_, _) =>

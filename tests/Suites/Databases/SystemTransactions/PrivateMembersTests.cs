@@ -1,7 +1,9 @@
 using System.Reflection;
 using System.Reflection.Emit;
 using Ccr.Client;
+using Ccr.Common.Utilities;
 using Ccr.TestSupport;
+using Microsoft.Extensions.Logging;
 using Npgsql;
 
 namespace Ccr.SystemTransactions.Tests;
@@ -40,7 +42,6 @@ public sealed class PrivateMembersTests
     [Fact]
     public void A_member_with_another_name_kind_or_signature_is_logged()
     {
-        List<string> warnings = [];
         LibraryUse changed = new(false, "", "It is slower."), absent = new(true, "", "");
         changed.Property(Connection, "Renamed");
         changed.Property(Connection, "Close");
@@ -49,12 +50,13 @@ public sealed class PrivateMembersTests
         changed.Method(Connection, "OfLaterVersions").Since(Driver.GetName().Version!.Major + 1);
         absent.Type("Some.Type, NotLoaded");
 
-        NameTable.Report([changed, absent, .. Rows], warnings.Add, Assert.Fail);
+        (LogLevel level, string warning) = Assert.Single(NameTable.Problems([changed, absent, .. Rows]));
 
+        Assert.Equal(LogLevel.Warning, level);
         Assert.EndsWith(
             $"{Driver.FullName}: NpgsqlConnection.Renamed, NpgsqlConnection.Close, NpgsqlConnection.ProcessID, "
             + "NpgsqlConnection.CloneWith. It is slower. Update Ccr.",
-            Assert.Single(warnings));
+            warning);
     }
 
     /// <summary>A program with only Ccr.Databases brings its own driver, so NuGet does not check that one.</summary>
@@ -85,7 +87,7 @@ public sealed class PrivateMembersTests
     private static List<string> Lines(RuntimeEnlistments? runtime)
     {
         List<string> lines = [];
-        PrivateMembers.Report(lines.Add, lines.Add, runtime);
+        PrivateMembers.Report(new LineLog(new DelegateLogger(lines.Add)), runtime);
         return lines;
     }
 }

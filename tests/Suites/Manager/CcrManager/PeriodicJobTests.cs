@@ -1,4 +1,5 @@
 using Ccr.Client;
+using Ccr.Common.Utilities;
 using Microsoft.Extensions.Logging.Testing;
 using Microsoft.Extensions.Time.Testing;
 

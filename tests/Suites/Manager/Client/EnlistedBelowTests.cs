@@ -316,7 +316,7 @@ public sealed class EnlistedBelowTests : IAsyncLifetime
 
         public void NoteError(Exception error) => throw new NotSupportedException();
 
-        public Task AbortAsync(string why, Action<string> log) => throw new NotSupportedException();
+        public Task AbortAsync(string why, LineLog? log) => throw new NotSupportedException();
 
         public ValueTask<bool> HasOnlyReadAsync(CancellationToken cancellation) => new(false);
 

@@ -1,4 +1,3 @@
-using System.Text;
 using Ccr.Ccrctl.FileSteps;
 
 namespace Ccr.Ccrctl.Tests;
@@ -32,27 +31,5 @@ public sealed class QuotedStepTests
     {
         Assert.False(FileStep.TryParse(text, out _, out string? error));
         Assert.Contains(sentence, error, StringComparison.Ordinal);
-    }
-
-    [Theory]
-    [InlineData("100", "", "\n")]
-    [InlineData("\uFEFF 100 \r\n", "\uFEFF", "\r\n")]
-    [InlineData("\uFEFF100\n", "\uFEFF", "\n")]
-    public void A_number_is_read_as_editors_save_it(string saved, string mark, string lineEnd)
-    {
-        SavedText text = SavedText.Of(Encoding.UTF8.GetBytes(saved))!;
-        Assert.True(FileStep.TryNumber(text.Text.Trim(), out decimal number));
-        Assert.Equal((100, mark, lineEnd), (number, text.Mark, text.LineEnd));
-        Assert.Equal("100", text.Plain.Trim());
-    }
-
-    [Fact]
-    public void Text_in_UTF_16_is_told_from_text_in_UTF_8()
-    {
-        Assert.Null(SavedText.Of(Encoding.Unicode.GetBytes("\uFEFF100")));
-        Assert.Null(SavedText.Of(Encoding.Unicode.GetBytes("100")));
-        Assert.Null(SavedText.Of(Encoding.BigEndianUnicode.GetBytes("\uFEFF100")));
-        Assert.Null(SavedText.Of(Encoding.BigEndianUnicode.GetBytes("100")));
-        Assert.NotNull(SavedText.Of([]));
     }
 }

@@ -70,14 +70,41 @@ public sealed class TypedInputTests : IDisposable
     }
 
     [Theory]
-    [InlineData("utf-8", true)]
-    [InlineData("utf-16", true)]
-    [InlineData("utf-16", false)]
-    [InlineData("utf-16BE", true)]
-    [InlineData("utf-16BE", false)]
-    public async Task Hexadecimal_is_read_in_the_encoding_that_it_was_saved_in(string name, bool hasMark)
+    [InlineData("4DFC6C", "is not valid UTF-8")]
+    [InlineData("EFBBBF4DFC6C", "is not valid UTF-8")]
+    [InlineData("FFFE00D84100", "is not valid UTF-16")]
+    [InlineData("7B007D00", "contains a NUL")]
+    public async Task Input_that_is_not_text_is_refused_with_its_name(string hex, string cause)
     {
-        string text = (hasMark ? "\uFEFF" : "") + Convert.ToHexString(Frame) + "\r\n";
+        await File.WriteAllBytesAsync(Input, Convert.FromHexString(hex));
+        string[][] commands =
+        [
+            ["run", "@" + Input], ["encode", "--file", Input], ["cluster", "--config", Input],
+        ];
+        foreach (string[] command in commands)
+        {
+            Shell shell = new();
+            Assert.Equal(ExitCodes.Usage, await shell.RunAsync(command));
+            Assert.Contains($"'{Input}' {cause}", shell.Error.ToString());
+        }
+    }
+
+    [Fact]
+    public async Task A_file_of_arguments_may_have_a_mark_comments_and_other_files()
+    {
+        await File.WriteAllTextAsync(Input, $"# one frame\r\n\r\n decode \"@{Input}2\"\r\n", Encoding.Unicode);
+        await File.WriteAllTextAsync(Input + "2", Convert.ToHexString(Frame));
+        Assert.Equal(ExitCodes.Done, await _shell.RunAsync("@" + Input));
+        Assert.Contains("tokyo.files", _shell.Output.ToString());
+    }
+
+    [Theory]
+    [InlineData("utf-8")]
+    [InlineData("utf-16")]
+    [InlineData("utf-16BE")]
+    public async Task Hexadecimal_is_read_in_the_encoding_that_it_was_saved_in(string name)
+    {
+        string text = "\uFEFF" + Convert.ToHexString(Frame) + "\r\n";
         await File.WriteAllBytesAsync(Input, Encoding.GetEncoding(name).GetBytes(text));
         Assert.Equal(ExitCodes.Done, await _shell.RunAsync("decode", "--file", Input));
         Assert.Contains("tokyo.files", _shell.Output.ToString());

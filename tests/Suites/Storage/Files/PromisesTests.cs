@@ -1,4 +1,5 @@
 using Ccr.Client;
+using Ccr.Common.Utilities;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Files.Store;
 using Ccr.Resources.Files.Tests.Support;
@@ -21,7 +22,8 @@ public sealed class PromisesTests : IDisposable
         await PrepareAsync();
         new TestCommand("chown", "-R", $"{Nobody}", _layout.Root).Run();
 
-        using (FilePromises promises = await FilePromises.OpenAsync(_layout, _warnings.Add, default))
+        using (FilePromises promises =
+            await FilePromises.OpenAsync(_layout, new DelegateLogger(_warnings.Add), default))
         {
             Assert.Single(promises.All);
         }
@@ -36,7 +38,8 @@ public sealed class PromisesTests : IDisposable
     {
         await PrepareAsync();
         File.WriteAllText(Path.Combine(_layout.FilesDirectory, "a"), "intruder");
-        using FilePromises promises = await FilePromises.OpenAsync(_layout, _warnings.Add, default);
+        using FilePromises promises =
+            await FilePromises.OpenAsync(_layout, new DelegateLogger(_warnings.Add), default);
 
         IOException failure =
             await Assert.ThrowsAsync<IOException>(() => promises.EndAsync(CrashScenario.Action, commits: true));
@@ -50,7 +53,8 @@ public sealed class PromisesTests : IDisposable
         await PrepareAsync();
         Directory.Delete(Path.Combine(_layout.FilesStateDirectory, "journal"), recursive: true);
 
-        using FilePromises promises = await FilePromises.OpenAsync(_layout, _warnings.Add, default);
+        using FilePromises promises =
+            await FilePromises.OpenAsync(_layout, new DelegateLogger(_warnings.Add), default);
 
         Assert.Empty(promises.All);
         Assert.Contains("is missing", _warnings[0]);

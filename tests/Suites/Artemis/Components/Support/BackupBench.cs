@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Ccr.Client;
+using Ccr.Common.Utilities;
 using Ccr.LocationServer;
 using Ccr.Protocol.Names;
 using Ccr.TestSupport;
@@ -77,7 +78,7 @@ internal sealed class BackupBench : IAsyncDisposable
     {
         _server = CheckpointServer.Start(OptionsOf(Tokyo, Folder) with
         {
-            Log = Logged.Enqueue,
+            Logger = new DelegateLogger(Logged.Enqueue),
             Kill = pid => Killed.TrySetResult(pid),
             Settings = new GroupSettings
             {
@@ -118,7 +119,8 @@ internal sealed class BackupBench : IAsyncDisposable
     {
         await using WitnessClient witness = new(OptionsOf(Osaka, Kept));
         using CancellationTokenSource late = new(Patience);
-        Assert.Equal("osaka", await witness.ClaimAsync(() => Pairing.Read(Folder)!, Logged.Enqueue, late.Token));
+        Assert.Equal("osaka", await witness.ClaimAsync(
+            () => Pairing.Read(Folder)!, new DelegateLogger(Logged.Enqueue), late.Token));
         await Until.TrueAsync(() => Pairing.Read(Folder)!.Role == PairingRole.Outdated, "tokyo knows the winner");
     }
 

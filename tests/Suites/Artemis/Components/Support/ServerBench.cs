@@ -1,4 +1,5 @@
 using Ccr.Client;
+using Ccr.Common.Utilities;
 using Ccr.TestSupport;
 using Microsoft.Extensions.Logging;
 
@@ -56,14 +57,15 @@ internal sealed class ServerBench : IAsyncDisposable
             Settings = new GroupSettings { EveryMs = everyMs },
             Node = Node ?? Manager.Node,
             ManagerSocket = Manager.Layout.ManagerSocket,
-            Logger = Logger,
-            Log = line =>
-            {
-                lock (Log)
+            Logger = new DelegateLogger(
+                line =>
                 {
-                    Log.Add(line);
-                }
-            },
+                    lock (Log)
+                    {
+                        Log.Add(line);
+                    }
+                },
+                Logger),
             LockTimeout = TimeSpan.FromSeconds(2),
             MemberTimeout = TimeSpan.FromSeconds(2),
             AnswerTimeout = AnswerPatience,

@@ -1,4 +1,5 @@
 using Ccr.Client;
+using Ccr.Common.Utilities;
 using Ccr.Protocol;
 using Ccr.TestSupport;
 
@@ -128,7 +129,7 @@ internal sealed class Jacketed : IAsyncDisposable
             RestoresFiles = restoresFiles,
             AcceptsLoss = AcceptsLoss,
             Processor = processor ?? ProcessorCheck.Here,
-            Tell = Note,
+            Notices = new DelegateLogger(Note),
             Launch = launch => _ended = Shell(
                 Quoted([JacketFiles.Launcher, .. JacketFiles.RestartArguments(Folder, launch)])
                 + $" >> {Output}.again 2>&1"),

@@ -1,4 +1,5 @@
 using System.Text;
+using Ccr.Common.Utilities;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Files.Redo;
@@ -84,7 +85,7 @@ internal sealed class Workbench : IDisposable
             StoreOctetsMax = storeOctetsMax,
             Time = Time,
             Random = new Random(5),
-            Warn = Warnings.Add,
+            Logger = new DelegateLogger(Warnings.Add),
             Failed = Failures.Add,
             Fault = point => Fault(point),
             NewName = new NewName(CanRename),

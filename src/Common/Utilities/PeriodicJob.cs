@@ -1,17 +1,17 @@
 using Ccr.Client;
 using Microsoft.Extensions.Logging;
 
-namespace Ccr.CcrManager;
+namespace Ccr.Common.Utilities;
 
 /// <summary>Repeats background work until it is stopped. An error is logged once, and never ends the job.</summary>
 /// <param name="name">The job's name in the log message of a failure, such as "the deletion of old decisions".</param>
 /// <param name="interval">The first value of <see cref="Interval"/>.</param>
 /// <param name="time">The clock.</param>
 /// <param name="logger">Gets the errors that the work does not handle.</param>
-internal sealed class PeriodicJob(string name, TimeSpan interval, TimeProvider time, ILogger logger)
+internal sealed partial class PeriodicJob(string name, TimeSpan interval, TimeProvider time, ILogger logger)
 {
     private readonly AsyncSignal _wake = new();
-    private readonly FailureLog _failures = new(why => ManagerLog.JobFailed(logger, name, why));
+    private readonly FailureLog _failures = new(why => JobFailed(logger, name, why));
 
     /// <summary>The pause before each run. The work may change it, for example to back off.</summary>
     public TimeSpan Interval { get; set; } = interval;
@@ -41,4 +41,9 @@ internal sealed class PeriodicJob(string name, TimeSpan interval, TimeProvider t
             }
         }
     }
+
+    /// <summary>Background work has failed with an unexpected error, and is repeated.</summary>
+    /// <remarks>Run <c>ccrctl check</c>. Do not restart for a single one.</remarks>
+    [LoggerMessage(46, LogLevel.Warning, "A background job has failed, and is repeated: {Job}. {Reason}")]
+    private static partial void JobFailed(ILogger logger, string job, string reason);
 }
