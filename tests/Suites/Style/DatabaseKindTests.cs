@@ -20,7 +20,7 @@ public sealed class DatabaseKindTests
         ["src/Runtime/Warmup.cs RedSql", $"{Engines}/Blue/BlueSql.cs RedSql"],
         UsesOfEngines(
         [
-            new($"{Engines}/Red/RedSql.cs", "class RedSql { public static void Run() => RedSql.Run(); }"),
+            new($"{Engines}/Red/RedSql.cs", "namespace P.Red; class RedSql { static void Run() => RedSql.Run(); }"),
             new($"{Engines}/DatabaseKinds.cs", "class DatabaseKinds { RedSql _red; BlueSql _blue; }"),
             new("src/Runtime/Warmup.cs", "class Warmup { void Run() => RedSql.Run(); /* not BlueSql */ }"),
             new($"{Engines}/Blue/BlueSql.cs", "class BlueSql : RedSql;"),

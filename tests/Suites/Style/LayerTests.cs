@@ -13,7 +13,7 @@ public sealed class LayerTests
 {
     private const string Usings = "global using System; global using System.Collections.Generic; "
         + "global using System.IO; global using System.Linq; global using System.Threading; "
-        + "global using System.Threading.Tasks; global using Ccr.Os;";
+        + "global using System.Threading.Tasks;";
 
     /// <summary>A layer is a directory, without those below it that are layers too. "." is the project's own.</summary>
     private static readonly Dictionary<string, string> Layers = new()
@@ -71,6 +71,21 @@ public sealed class LayerTests
             UpwardUses(sources, ["Storage", "Doors"]));
     }
 
+    [Fact]
+    public void An_upward_use_is_found_in_the_namespace_of_a_folder()
+    {
+        SyntaxTree[] sources =
+        [
+            Parse("Storage/Named.cs", "using P.Doors; namespace P.Storage; class Named { High _high; }"),
+            Parse("Storage/Global.cs", "namespace Former; class Global { Either _either; }"),
+            Parse("Doors/High.cs", "namespace P.Doors; closed record High; union Either(int, string);"),
+        ];
+
+        Assert.Equal(
+            [new("Storage/Named.cs", "High", "Doors/High.cs"), new("Storage/Global.cs", "Either", "Doors/High.cs")],
+            UpwardUses(sources, ["Storage", "Doors"]));
+    }
+
     private static SyntaxTree[] Sources(string project) =>
     [
         .. Repository.CSharp.Where(file => file.IsIn(project))
@@ -87,8 +102,11 @@ public sealed class LayerTests
     /// <summary>Binding is slow, so it is done only for names that a later layer declares.</summary>
     private static IEnumerable<Use> UpwardUses(SyntaxTree[] sources, string[] layers)
     {
+        // A project file can import any of the project's namespaces into all its files.
+        IEnumerable<string> own = sources.SelectMany(file => file.GetCompilationUnitRoot().Members)
+            .OfType<BaseNamespaceDeclarationSyntax>().Select(one => $"global using {one.Name};").Distinct();
         CSharpCompilation compilation = CSharpCompilation.Create(
-            "layers", [.. sources, Parse("usings", Usings)], References());
+            "layers", [.. sources, Parse("usings", Usings + string.Concat(own))], References());
         Dictionary<SyntaxTree, int> rank = sources.ToDictionary(file => file, file => LayerOf(file, layers));
         ILookup<string, int> declared = sources.SelectMany(file => file.GetRoot().DescendantNodes())
             .Select(node => (Name: NameReachedBy(node), Layer: rank[node.SyntaxTree]))
