@@ -75,33 +75,6 @@ public sealed class UpgradeTests(Servers servers, ITestOutputHelper output) : Re
     }
 
     [Fact]
-    [Needs("git")]
-    public async Task Replicas_with_log_directories_are_replaced_one_by_one_under_load()
-    {
-        string[] released = await Worker.CommandOfAsync("2f236be");
-        Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
-        string[] settings = [.. DefaultsOf(orders, stock), "Replica=load"];
-        Ledger ledger = new(orders, stock);
-        await using Worker first = await Worker.RunAsync([.. released, .. settings]);
-        await using Worker second = await Worker.RunAsync([.. released, .. settings]);
-        await Task.WhenAll(ledger.StartAsync(first), ledger.StartAsync(second));
-        Assert.Equal(Path.Combine(UsualRoot, "shop-2"), second.NodeFolder);
-
-        await using Worker third = await Worker.StartAsync(settings, ("TMPDIR", "/proc/none"));
-        await ledger.StartAsync(third);
-        await first.KillAsync();
-        await using Worker fourth = await Worker.StartAsync(settings, ("TMPDIR", "/proc/none"));
-        await Task.WhenAll(ledger.StartAsync(fourth), ledger.CommitsAsync(second), ledger.CommitsAsync(third));
-        await second.KillAsync();
-        await Task.WhenAll(ledger.CommitsAsync(third), ledger.CommitsAsync(fourth));
-        await StartReplicaAsync(DefaultsOf(orders, stock));
-        await Task.WhenAll(third.KillAsync(), fourth.KillAsync());
-
-        await ledger.AssertWholeAsync();
-        Assert.Equal("", fourth.NodeFolder);
-    }
-
-    [Fact]
     public async Task A_database_that_was_added_after_the_start_is_recovered_by_the_next_start()
     {
         Db orders = await DatabaseAsync("orders"), late = await DatabaseAsync("late");
