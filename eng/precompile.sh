@@ -22,9 +22,9 @@ compile() {
 export -f compile
 
 mkdir -p "$kept"
-programs=("$built"/Ccr.{Ccrctl,Demo,Node,Services.{Files,Location,Manager},DatabaseAttackApp}/release/*.dll)
+programs=("$built"/Ccr.{Ccrctl,Demo,Node,Services.{Files,Location,Manager}}/release/*.dll)
 # Not LibraryWorker: it starts a few times, and its libraries take twice as long to compile as all the others.
-programs+=("$built"/Ccr.{Embedded,Health,Hosting,Http}Worker/release/*.dll)
+programs+=("$built"/Ccr.{Internals,Test}App/release/*.dll)
 sums=$(sha256sum "${programs[@]}" </dev/null | grep -v '/System\.[A-Za-z.]*Async\.dll$' | sort -u -k 1,1) # unused, big
 xargs -d '\n' -n 1 -P "$(nproc)" bash -ec "compile \"\$1\"" compile <<<"$sums"
 for file in "$kept"/*; do

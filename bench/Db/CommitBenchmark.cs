@@ -120,8 +120,9 @@ internal sealed class CommitBenchmark(string name, string summary, params Commit
             way.Replace(Released, "ccr-", StringComparison.Ordinal).Replace(Tuned, "", StringComparison.Ordinal),
             servers.All[0].TcpConnectionString(DbAddresses.Names[0], more),
             servers.All[1].TcpConnectionString(DbAddresses.Names[1], more),
-            !way.StartsWith(Released, StringComparison.Ordinal) ? null : await ReleaseBuild.OfAsync(
-                ReleaseBuild.Last, "tests/Programs/CommitWays", "Ccr.CommitWays.dll", ReleaseBuild.Current));
+            way.StartsWith(Released, StringComparison.Ordinal)
+                ? [await ReleaseBuild.OfAsync(ReleaseBuild.Last, "tests/Programs/CommitWays", "Ccr.CommitWays.dll")]
+                : null);
     }
 
     /// <summary>The first round only opens the connections. Every second one has the ways in reverse order.</summary>

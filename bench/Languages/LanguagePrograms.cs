@@ -38,9 +38,10 @@ internal sealed class LanguagePrograms : IAsyncDisposable
             await AddSidecarAsync(ShopSidecar, "shop", orders, stock, $"Ccr:Services:depot={depot.Url}");
         await AddAsync(
             Python, "/usr/bin/python3", $"{s_programs}/depot.py", $"{python.Port}", $"{depot.PostgreSqlPort}", urls[1]);
-        await AddAsync(DotNetDepot, ["dotnet", CommitWay.Current, "ccr-service", .. connections, $"{dotNetDepot}"]);
         await AddAsync(
-            DotNetShop, ["dotnet", CommitWay.Current, "web", .. connections, $"{dotNetDepot}", $"{dotNetShop}"]);
+            DotNetDepot, ["dotnet", .. CommitWay.Current, "ccr-service", .. connections, $"{dotNetDepot}"]);
+        await AddAsync(
+            DotNetShop, ["dotnet", .. CommitWay.Current, "web", .. connections, $"{dotNetDepot}", $"{dotNetShop}"]);
         _processes[Node] = new TestCommand(Prerequisites.Find("node"), await InstallShopAsync())
         {
             Environment =

@@ -8,7 +8,7 @@ using Ccr.Demo;
 namespace Ccr.Bench.TwoNode;
 
 /// <summary>
-/// The files of tokyo and osaka, and the program tests/Programs/FileWays that changes them. It does that by hand, or
+/// The files of tokyo and osaka, and the program file-ways of TestApp that changes them. It does that by hand, or
 /// through two ccr-node processes as in docs/nodes/FIRST-NODES.md.
 /// </summary>
 internal sealed class FileWay(string root) : IAsyncDisposable
@@ -45,7 +45,7 @@ internal sealed class FileWay(string root) : IAsyncDisposable
 
         _program = await CommitWay.StartAsync(
             node is null ? "hand" : "ccr", DataOf("tokyo"), DataOf("osaka"),
-            ThisBuild.OutputOf("Ccr.FileWays", "Ccr.FileWays.dll"));
+            [ThisBuild.OutputOf("Ccr.TestApp", "Ccr.TestApp.dll"), "file-ways"]);
         await TransferAsync(ClientsMax, seconds: 0, AccountsOfClient);
     }
 

@@ -16,7 +16,7 @@ public sealed record CommitTurn(
     double Count, double Seconds, double P99Seconds, double Bytes, double WorkItems, double Messages,
     double JitSeconds);
 
-/// <summary>The program tests/Programs/CommitWays, and the service that it calls, if any.</summary>
+/// <summary>The program commit-ways of tests/Programs/TestApp, and the service that it calls, if any.</summary>
 public sealed class CommitWay : IAsyncDisposable
 {
     private readonly Stack<TestProcess> _processes = [];
@@ -25,19 +25,19 @@ public sealed class CommitWay : IAsyncDisposable
     {
     }
 
-    /// <summary>The program as this checkout builds it.</summary>
-    public static string Current => ThisBuild.OutputOf("Ccr.CommitWays", "Ccr.CommitWays.dll");
+    /// <summary>The assembly and the verb of the program, as this checkout builds it.</summary>
+    public static string[] Current => [ThisBuild.OutputOf("Ccr.TestApp", "Ccr.TestApp.dll"), "commit-ways"];
 
     /// <summary>Returns when it is ready. The databases need the table account.</summary>
     public static async Task<CommitWay> StartAsync(
-        string way, string orders, string stock, string? program = null, bool isMariaDb = false)
+        string way, string orders, string stock, string[]? program = null, bool isMariaDb = false)
     {
         CommitWay started = new();
         string last = isMariaDb ? "mariadb" : $"http://127.0.0.1:{KeptPort.Take()}/";
         foreach (string part in new[] { way.Replace("call", "service", StringComparison.Ordinal), way }.Distinct())
         {
-            TestCommand command = new("dotnet", program ?? Current, part, orders, stock, last) { Pipes = Pipes.All };
-            started._processes.Push(command.Start());
+            TestCommand command = new(["dotnet", .. program ?? Current, part, orders, stock, last]);
+            started._processes.Push((command with { Pipes = Pipes.All }).Start());
             await started._processes.Peek().ExpectLineAsync("ready", TimeSpan.FromMinutes(2));
         }
 

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Ccr.Databases.Testing;
 
-/// <summary>A process of the program LoadApp.</summary>
+/// <summary>A process of the program load of tests/Programs/TestApp.</summary>
 public sealed class LoadApplication : IAsyncDisposable
 {
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
@@ -34,11 +34,12 @@ public sealed class LoadApplication : IAsyncDisposable
     /// <summary>Returns when it is ready. Settings and variables have the form NAME=VALUE.</summary>
     public static async Task<LoadApplication> StartAsync(IEnumerable<string> settings, params string[] variables)
     {
-        string program = ThisBuild.OutputOf("Ccr.LoadApp", "Ccr.LoadApp.dll");
+        string program = ThisBuild.OutputOf("Ccr.TestApp", "Ccr.TestApp.dll");
         LoadApplication app = new(
-            new TestCommand(["env", .. variables, "dotnet", program, "Urls=http://127.0.0.1:0", .. settings])
+            new TestCommand(["env", .. variables, "dotnet", program, "load", "Urls=http://127.0.0.1:0", .. settings])
             {
                 Directory = Path.GetDirectoryName(program),
+                Environment = { ["DOTNET_gcServer"] = "1" }, // the default of ASP.NET Core
             });
         try
         {

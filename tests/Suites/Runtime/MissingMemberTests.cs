@@ -7,7 +7,7 @@ namespace Ccr.Runtime.Tests;
 [Trait("Category", "Long")]
 public sealed class MissingMemberTests(Servers servers, ITestOutputHelper output) : OnePhaseTest(servers, output)
 {
-    private const string Program = "Ccr.LookupApp";
+    private const string Program = "Ccr.TestApp";
 
     /// <summary>The runner may use a precompiled copy of the build, whose assemblies cannot be rewritten.</summary>
     private static readonly string Built =
@@ -145,7 +145,7 @@ public sealed class MissingMemberTests(Servers servers, ITestOutputHelper output
             }
         }
 
-        TestCommand command = new(["dotnet", $"{Program}.dll", .. words]) { Directory = Folder };
+        TestCommand command = new(["dotnet", $"{Program}.dll", "lookup", .. words]) { Directory = Folder };
         ProcessResult result = await (command with { Limit = TimeSpan.FromMinutes(2) }).RunAsync(expected: null);
         Output.WriteLine(result.Output + result.Error);
         return result.Output + result.Error;

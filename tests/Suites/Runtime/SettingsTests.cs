@@ -127,7 +127,7 @@ public sealed class SettingsTests(Servers servers, ITestOutputHelper output) : H
     {
         await using Worker worker = await Worker.StartAsync([], ("XDG_DATA_HOME", Folder));
 
-        Assert.Equal($"{Folder}/ccr/ccr-hostingworker/ccr-hostingworker-1", worker.NodeFolder);
+        Assert.Equal($"{Folder}/ccr/ccr-testapp/ccr-testapp-1", worker.NodeFolder);
     }
 
     [Theory]

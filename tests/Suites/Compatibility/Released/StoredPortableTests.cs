@@ -48,7 +48,7 @@ public sealed class StoredPortableTests : IDisposable
 
     private TestProcess Start(StoredServer server, string firstFile) => new TestCommand(
         "unshare", "--map-root-user", "--mount", "sh", "-ec", Script, "sh", AppContext.BaseDirectory, firstFile,
-        ThisBuild.Dotnet, "/var/tmp/programs/Ccr.HostingWorker.dll", "Ccr:Application=kiosk",
+        ThisBuild.Dotnet, "/var/tmp/programs/Ccr.TestApp.dll", "hosting", "Ccr:Application=kiosk",
         "Ccr:Databases:stock:Kind=postgresql", $"ConnectionStrings:stock={server.TextOf("stock")}",
         "Ccr:Databases:cart:Kind=sqlite", "ConnectionStrings:cart=Data Source=/var/tmp/volume/cart.db")
     {

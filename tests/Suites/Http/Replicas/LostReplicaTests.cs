@@ -153,8 +153,8 @@ public sealed class LostReplicaTests(World world, ITestOutputHelper output) : Re
     private async Task<Child> StartProcessAsync(string failpoint, string[] settings)
     {
         Child child = Keep(Child.Start(
-            "Ccr.HttpWorker", "Ccr.HttpWorker", AppContext.BaseDirectory, failpoint,
-            ["replica", "never", .. settings]));
+            "Ccr.TestApp", "Ccr.TestApp", AppContext.BaseDirectory, failpoint,
+            ["http", "replica", "never", .. settings]));
         await child.LineAsync();
         return child;
     }

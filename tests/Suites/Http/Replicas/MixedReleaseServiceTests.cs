@@ -64,7 +64,7 @@ public sealed class MixedReleaseServiceTests(World world, ITestOutputHelper outp
     private async Task<Uri> StartReleaseAsync(string[] settings)
     {
         string program = await ReleaseBuild.OfAsync(
-            ReleaseBuild.Last, "tests/Programs/HttpWorker", "Ccr.HttpWorker.dll", ReleaseBuild.Current);
+            ReleaseBuild.Last, "tests/Programs/HttpWorker", "Ccr.HttpWorker.dll");
         TestCommand command = new(["dotnet", program, "replica", "never", .. settings]);
         return new Uri(await Keep(new Child(command.Start())).LineAsync());
     }

@@ -2,7 +2,7 @@ using Ccr.Databases.Testing;
 
 namespace Ccr.Http.Tests;
 
-/// <summary>A process of a test: the applications of HttpWorker, or a node.</summary>
+/// <summary>A process of a test: the applications of TestApp http, or a node.</summary>
 internal sealed class Child(TestProcess process) : IAsyncDisposable
 {
     private Task<string>? _firstLine;

@@ -4,7 +4,7 @@ using Ccr.Databases.Testing;
 
 namespace Ccr.Http.Tests;
 
-/// <summary>The applications of HttpWorker as processes, each with its own database, on one node or on two.</summary>
+/// <summary>The applications of TestApp http as processes, each with its own database, on one node or on two.</summary>
 internal sealed class Shop : IAsyncDisposable
 {
     /// <summary>Billing's; on one node both databases are in one cluster.</summary>
@@ -105,6 +105,6 @@ internal sealed class Shop : IAsyncDisposable
     private static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);
 
     private static Child Worker(string app, string dies, params string[] settings) => Child.Start(
-        "Ccr.HttpWorker", "Ccr.HttpWorker", Path.GetTempPath(), null,
-        [app, dies, "--urls", "http://127.0.0.1:0", .. settings]);
+        "Ccr.TestApp", "Ccr.TestApp", Path.GetTempPath(), null,
+        ["http", app, dies, "--urls", "http://127.0.0.1:0", .. settings]);
 }

@@ -38,8 +38,8 @@ internal sealed class Worker : IAsyncDisposable
     /// <param name="failpoint">Where it kills itself (CCR_FAILPOINT); null: nowhere.</param>
     public static async Task<Worker> StartAsync(string root, string databases, int clients, string? failpoint = null)
     {
-        string program = ThisBuild.OutputOf("Ccr.EmbeddedWorker", "Ccr.EmbeddedWorker.dll");
-        Worker worker = new(new TestCommand("dotnet", program, root, databases, $"{clients}")
+        string program = ThisBuild.OutputOf("Ccr.InternalsApp", "Ccr.InternalsApp.dll");
+        Worker worker = new(new TestCommand("dotnet", program, "embedded", root, databases, $"{clients}")
         {
             Pipes = Pipes.All,
             Environment = { ["CCR_FAILPOINT"] = failpoint ?? "", ["DOTNET_TieredPGO"] = "0" },

@@ -1,6 +1,6 @@
 namespace Ccr.Runtime.Tests;
 
-/// <summary>A process of the program HostingWorker.</summary>
+/// <summary>A process of the program hosting of tests/Programs/TestApp.</summary>
 public sealed class Worker : IAsyncDisposable
 {
     private readonly TestProcess _process;
@@ -15,13 +15,13 @@ public sealed class Worker : IAsyncDisposable
     /// <summary>True while a signal or a failpoint has stopped it.</summary>
     public bool IsPaused => File.ReadAllText($"/proc/{_process.Id}/stat").Split(") ")[1][0] == 'T';
 
-    public static string[] Command => ["dotnet", Path.Combine(AppContext.BaseDirectory, "Ccr.HostingWorker.dll")];
+    public static string[] Command => ["dotnet", Path.Combine(AppContext.BaseDirectory, "Ccr.TestApp.dll"), "hosting"];
 
-    /// <summary>The program of the last release, which also builds with the libraries of earlier ones.</summary>
+    /// <summary>The program of a release, in which it is a project of its own.</summary>
     public static async Task<string[]> CommandOfAsync(string release) =>
     [
         "dotnet",
-        await ReleaseBuild.OfAsync(release, "tests/Programs/HostingWorker", "Ccr.HostingWorker.dll", ReleaseBuild.Last),
+        await ReleaseBuild.OfAsync(release, "tests/Programs/HostingWorker", "Ccr.HostingWorker.dll"),
     ];
 
     public static Task<Worker> StartAsync(

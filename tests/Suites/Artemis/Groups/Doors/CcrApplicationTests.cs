@@ -148,12 +148,12 @@ public sealed class CcrApplicationTests
     /// <summary>From the file "go" until the file "enough", it writes the rows 1, 2, 3 into both databases.</summary>
     private static void Run(Doored doored, string log, Func<string, string> connection, params string[] options)
     {
-        string worker = Path.Combine(AppContext.BaseDirectory, "Ccr.HostingWorker.dll");
+        string worker = Path.Combine(AppContext.BaseDirectory, "Ccr.TestApp.dll");
         doored.Work.Write("start", $$"""
             echo waits; until [ -e go ]; do sleep 0.05; done
             mkfifo answers
             while read -r _ && [ ! -e enough ]; do echo "$((row += 1)) a b"; done < answers |
-              "$DOTNET_ROOT/dotnet" {{ShellWord.Quoted(worker)}} {{log}} --Ccr:Databases:{a,b}:Kind=postgres \
+              "$DOTNET_ROOT/dotnet" {{ShellWord.Quoted(worker)}} hosting {{log}} --Ccr:Databases:{a,b}:Kind=postgres \
               '--ConnectionStrings:a={{connection("a")}}' '--ConnectionStrings:b={{connection("b")}}' > answers
             """);
         doored.Run([.. options, "--", "bash", "start"]);

@@ -32,7 +32,11 @@ internal sealed class AttackedApplication : IDisposable
 
     /// <summary>Starts it: over a manager's socket and these resources.</summary>
     public static AttackedApplication Start(string socket, IEnumerable<string> resources) =>
-        new(["dotnet", ThisBuild.OutputOf("Ccr.DatabaseAttackApp", "Ccr.DatabaseAttackApp.dll"), socket, .. resources]);
+        new(
+        [
+            "dotnet", ThisBuild.OutputOf("Ccr.InternalsApp", "Ccr.InternalsApp.dll"), "database-attack", socket,
+            .. resources,
+        ]);
 
     /// <summary>Returns when it has its connections.</summary>
     public Task ReadyAsync() => SaysAsync("ready");

@@ -76,7 +76,7 @@ public abstract class HealthTest(ITestOutputHelper output) : IDisposable
     private protected async Task<Running> StartApplicationAsync(string[] settings, params string[] variables)
     {
         Running application = Start(
-            ThisBuild.OutputOf("Ccr.HealthWorker", "Ccr.HealthWorker"), ["urls=http://127.0.0.1:0", .. settings],
+            ThisBuild.OutputOf("Ccr.TestApp", "Ccr.TestApp"), ["health", "urls=http://127.0.0.1:0", .. settings],
             variables);
         Match ready = await application.LogsAsync("ready (http\\S+) (.*)\n");
         (application.Url, application.Data) = (ready.Groups[1].Value, ready.Groups[2].Value);

@@ -124,7 +124,8 @@ public sealed class VersionTests : IDisposable
             server.ExecuteAsync(Table, "orders"), server.ExecuteAsync(Table, "stock"), maria.ExecuteAsync(Table));
         Shell terminal = await ProjectAsync(
             Reference("Ccr.Runtime") + Reference("Npgsql", "11.0.0") + Reference("Microsoft.Data.Sqlite", "11.0.1"),
-            await File.ReadAllTextAsync($"{ThisBuild.RepositoryRoot}tests/Programs/LookupApp/Program.cs"));
+            "await Ccr.TestApp.Lookup.LookupProgram.RunAsync(args);");
+        await terminal.RunAsync($"cp '{ThisBuild.RepositoryRoot}tests/Programs/TestApp/Lookup/LookupProgram.cs' .");
         Assert.DoesNotContain(": Ccr.Client.", await terminal.RunAsync( // the table causes no warning
             "dotnet publish -v q -o out -p:PublishTrimmed=true -p:TrimmerSingleWarn=false "
             + "-p:TreatWarningsAsErrors=false"));
