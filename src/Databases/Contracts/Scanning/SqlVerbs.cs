@@ -9,7 +9,7 @@ internal static class SqlVerbs
     private static readonly string[] Harmless =
     [
         "SELECT", "WITH", "VALUES", "TABLE", "SHOW", "DESCRIBE", "EXPLAIN", "PRAGMA", "SET", "RESET", "USE", "DECLARE",
-        "FETCH", "CLOSE", "LISTEN", "BEGIN", "START", "SAVEPOINT", "RELEASE", "COMMIT", "ROLLBACK",
+        "FETCH", "CLOSE", "LISTEN", "BEGIN", "START", "SAVEPOINT", "RELEASE", "COMMIT", "ROLLBACK", "END", "ABORT",
     ];
 
     /// <summary>True for SQL that writes, false for a query or a setting, and null if the text does not tell.</summary>
@@ -23,16 +23,13 @@ internal static class SqlVerbs
     /// <summary>The same for a session whose settings are unknown. Null also if its scanners disagree.</summary>
     public static bool? Writes(string sql, SqlScanner[] scanners)
     {
-        bool? writes = Writes(new SqlScript(sql, scanners[0]));
-        foreach (SqlScanner other in scanners.AsSpan(1))
+        if (scanners is [var only])
         {
-            if (Writes(new SqlScript(sql, other)) != writes)
-            {
-                return null;
-            }
+            return Writes(new SqlScript(sql, only));
         }
 
-        return writes;
+        bool?[] answers = [.. scanners.Select(scanner => Writes(WithoutUnclosed(new(sql, scanner)))).Distinct()];
+        return answers is [var answer] ? answer : null;
     }
 
     public static SqlActions ActionsOf(SqlScript sql)
@@ -61,6 +58,13 @@ internal static class SqlVerbs
         }
 
         return statement;
+    }
+
+    /// <summary>The server does not execute a statement with an unclosed quote, which is always the last one.</summary>
+    private static SqlScript WithoutUnclosed(SqlScript sql)
+    {
+        SqlCursor last = sql.Statements().LastOrDefault(sql.First);
+        return last.End.Previous.Kind == TokenKind.Unclosed ? sql with { Text = sql.Text[..last.Token.Start] } : sql;
     }
 
     private static SqlActions ActionsOf(SqlCursor verb)
