@@ -9,6 +9,9 @@ public sealed class DatabaseKindTests
 {
     private const string Engines = "src/Databases/Engines";
 
+    /// <summary>The sidecar speaks PostgreSQL's protocol here, and reads SQL with that engine's scanner.</summary>
+    private const string SidecarPort = "src/Tools/Sidecar/PostgreSql";
+
     private static readonly string[] Lists = [$"{Engines}/DatabaseKinds.cs", $"{Engines}/UsualDriver.cs"];
 
     [Fact]
@@ -46,8 +49,9 @@ public sealed class DatabaseKindTests
             from file in files
             where !Lists.Contains(file.Path)
                 && engines.Any(type => file.Text.Contains(type.Key, StringComparison.Ordinal))
+            let user = file.IsIn(SidecarPort) ? "PostgreSql" : EngineOf(file)
             from name in RootOf(file).DescendantNodes().OfType<SimpleNameSyntax>()
-            where engines[name.Identifier.Text].Any(engine => engine != EngineOf(file))
+            where engines[name.Identifier.Text].Any(engine => engine != user)
             select $"{file.Path} {name.Identifier.Text}").Distinct();
     }
 

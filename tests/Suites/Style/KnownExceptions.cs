@@ -4,7 +4,7 @@ namespace Ccr.Style.Tests;
 internal static class KnownExceptions
 {
     /// <summary>The length of each list. Lower it with the list, and never raise it.</summary>
-    private static readonly Dictionary<string, int> Lengths = new() { ["layers"] = 14, ["engines"] = 32 };
+    private static readonly Dictionary<string, int> Lengths = new() { ["layers"] = 14, ["engines"] = 31 };
 
     /// <summary>Fails for a use that the list lacks, and for a line of the list whose use is gone.</summary>
     /// <param name="list">The name of the list.</param>
