@@ -71,7 +71,7 @@ internal sealed class OnePhaseBranch(XaBranch branch, OutcomeTable table) : Bran
         await Session!.BeforeStatementAsync(statement, owner, blocks, cancellation).ConfigureAwait(false);
         bool mayCommit = StandardSql.MayCommit(sql);
         Session.MayHaveCommitted = mayCommit && !Branch.IsReadOnly;
-        _mayHaveEnded = mayCommit || (sql.MayHave("ROLLBACK") && sql.Tokens().Any(static one => one.Is("ROLLBACK")));
+        _mayHaveEnded = mayCommit || sql.MayHave("ROLLBACK");
         (Session.HasFailed, _lastError) = (false, null);
         return true;
     }

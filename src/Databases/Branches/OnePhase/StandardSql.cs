@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Ccr.Databases.Contracts.Scanning;
 
 namespace Ccr.Resources.Xa;
@@ -7,8 +8,12 @@ namespace Ccr.Resources.Xa;
 /// past the start of a routine's body, because each engine ends one in its own way. What it misses there,
 /// <see cref="LocalSession.CheckAsync"/> finds afterwards.
 /// </summary>
-internal static class StandardSql
+internal static partial class StandardSql
 {
+    /// <summary>Some engines commit before DDL, and a routine may.</summary>
+    private static readonly string[] Committing =
+        ["COMMIT", "CALL", "EXEC", "EXECUTE", "sp_executesql", "CREATE", "ALTER", "DROP", "TRUNCATE"];
+
     public static bool EndsTransaction(SqlScript sql)
     {
         if (!sql.MayHave("COMMIT") && !sql.MayHave("ROLLBACK") && !sql.MayHave("END"))
@@ -44,10 +49,13 @@ internal static class StandardSql
         return false;
     }
 
-    /// <summary>True if a statement may commit. Some engines commit before DDL, and a routine or a block may.</summary>
-    public static bool MayCommit(SqlScript sql) => sql.Any(static statement => statement.Is("DO"))
-        || sql.Tokens().Any(static token => token.IsAny(
-            "COMMIT", "CALL", "EXEC", "EXECUTE", "sp_executesql", "CREATE", "ALTER", "DROP", "TRUNCATE"));
+    /// <summary>An unknown engine may have quotes that mislead the scanner, so there each word counts.</summary>
+    public static bool MayCommit(SqlScript sql) => sql.Scanner is StandardScanner
+        ? Word().Matches(sql.Text).Any(static word => Committing.Contains(word.Value, StringComparer.OrdinalIgnoreCase))
+        : sql.Tokens().Any(static token => token.IsAny(Committing));
+
+    [GeneratedRegex(@"\w+")]
+    private static partial Regex Word();
 
     private static bool DefinesRoutine(SqlCursor words) => words.Take("CREATE", "ALTER", "RECREATE")
         && words.SkipTo("(", "PROC", "PROCEDURE", "FUNCTION", "TRIGGER", "PACKAGE", "EVENT") && !words.Is("(");

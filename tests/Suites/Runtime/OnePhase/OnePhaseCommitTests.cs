@@ -172,7 +172,7 @@ public sealed class OnePhaseCommitTests(Servers servers, ITestOutputHelper outpu
         Db orders = await DatabaseAsync("orders"), cart = await DatabaseAsync("cart");
         await using NpgsqlDataSource source = NpgsqlDataSource.Create(cart.Text); // it would enlist by itself
         await using CcrRuntime ccr = await StartAsync([orders], more => more.AddDatabase("cart", source, new Plain()));
-        const string Block = "DO $$ BEGIN END $$; "; // Ccr does not read further in an unknown engine
+        const string Block = @"SELECT E'\''; "; // in an unknown engine, Ccr takes the rest for a literal
         int damaged = 0;
         ccr.Transactions.Damaged += (_, _) => Interlocked.Increment(ref damaged);
 
