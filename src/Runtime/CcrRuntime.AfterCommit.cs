@@ -1,5 +1,6 @@
 using System.Transactions;
 using Ccr.Client;
+using Ccr.Client.Ambient;
 using Ccr.Resources.Xa;
 
 namespace Ccr;
@@ -22,7 +23,8 @@ public sealed partial class CcrRuntime
     public void AfterCommit(Func<Task> callback)
     {
         ArgumentNullException.ThrowIfNull(callback);
-        if (TransactionContext.Request is null && TransactionContext.Scope is { } scope)
+        WorkPlace place = TransactionContext.Locate();
+        if (place is not WorkPlace.InRequest && place.Scope is { } scope)
         {
             try
             {
@@ -35,7 +37,7 @@ public sealed partial class CcrRuntime
         }
         else
         {
-            (TransactionContext.Current ?? throw new InvalidOperationException(
+            (place.Join() ?? throw new InvalidOperationException(
                 "AfterCommit needs a transaction: call it in RunAsync, in a TransactionScope, or in a request that has "
                 + "joined its caller's transaction.")).AfterCommit(Client, callback);
         }

@@ -1,6 +1,7 @@
 using System.Data;
 using System.Transactions;
 using Ccr.Client;
+using Ccr.Client.Ambient;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
 using Ccr.SystemTransactions;
@@ -35,10 +36,11 @@ public sealed partial class CcrRuntime
                 $"{known.Name} is not a PostgreSQL database: use OpenAsync or CreateConnection.", nameof(database));
         }
 
-        if (TransactionContext.DriverScope is { } scope)
+        WorkPlace place = TransactionContext.Locate();
+        if (place.DriverScope is { } scope)
         {
-            XaConnection managed = TransactionContext.Entered is TransactionContext.Subordinate request
-                ? Join(request.Branch, known, TransactionContext.Scope)
+            XaConnection managed = place is WorkPlace.InRequest entered
+                ? Join(((TransactionContext.Subordinate)entered.Use()).Branch, known, place.Scope)
                 : Open(database);
             NpgsqlConnection lent = (NpgsqlConnection?)LentConnection.Of(managed, scope)
                 ?? throw new NotSupportedException(
@@ -49,11 +51,11 @@ public sealed partial class CcrRuntime
         }
 
         // Such libraries would make a scope of their own, and Npgsql would try to begin a second transaction.
-        return TransactionContext.Current is null
+        return place.Join() is null
             ? OpenOutside(known, source)
             : throw new InvalidOperationException(
                 $"An NpgsqlConnection to {known.Name} needs Transaction.Current to join a transaction. "
-                + (TransactionContext.Request is null
+                + (place is not WorkPlace.InRequest
                     ? "Use RunAsync instead of BeginAsync, or begin with a TransactionScope. "
                     : "Move this call into the work of RunAsync. In a handler, that work joins the caller. ")
                 + "For work that commits on its own, use CcrAmbient.EnterNothing().");

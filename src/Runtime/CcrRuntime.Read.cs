@@ -48,7 +48,7 @@ public sealed partial class CcrRuntime
             throw new ArgumentException("ReadAsync always reads at RepeatableRead: set no level.", nameof(options));
         }
 
-        if (TransactionContext.IsActive)
+        if (TransactionContext.Locate().IsActive)
         {
             throw new InvalidOperationException(
                 "ReadAsync begins a snapshot of its own, and cannot join a transaction. Call it outside, or in a "

@@ -61,7 +61,7 @@ public sealed partial class CcrRuntime
     {
         ArgumentNullException.ThrowIfNull(work);
         options ??= CcrRunOptions.Default;
-        if (TransactionContext.IsActive)
+        if (TransactionContext.Locate().IsActive)
         {
             JoinedRun joined = new(work, origin, options.IsolationLevel, Setup.Databases.Values, Setup.Time);
             if (await joined.TryRunAsync(cancellation).ConfigureAwait(false))

@@ -1,6 +1,7 @@
 using System.Runtime.ExceptionServices;
 using System.Transactions;
 using Ccr.Client;
+using Ccr.Client.Ambient;
 using Ccr.SystemTransactions;
 
 namespace Ccr;
@@ -25,7 +26,7 @@ public sealed partial class CcrRuntime
         Func<CancellationToken, Task> work, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(work);
-        if (!TransactionContext.IsActive)
+        if (!TransactionContext.Locate().IsActive)
         {
             await RunAsync(work, cancellationToken).ConfigureAwait(false);
             return;
@@ -45,11 +46,12 @@ public sealed partial class CcrRuntime
 
     private async Task<SavepointRun> NewSavepointAsync()
     {
-        Transaction? scope = TransactionContext.Scope; // null in a handler's RunAsync, which checks drivers itself
-        TransactionContext transaction = scope is null || TransactionContext.Request is not null
-            ? TransactionContext.Current!
+        WorkPlace place = TransactionContext.Locate();
+        Transaction? scope = place.Scope; // null in a handler's RunAsync, which checks drivers itself
+        TransactionContext transaction = scope is null || place is WorkPlace.InRequest
+            ? place.Join()!
             : (await Transactions.ActionAsync(scope).ConfigureAwait(false)).Context;
-        if (TransactionContext.Entered is { } entered && entered.Identity != transaction.Identity)
+        if (place is WorkPlace.Entered entered && entered.Use().Identity != transaction.Identity)
         {
             throw new InvalidOperationException(
                 "A TransactionScope and CcrAmbient.Enter name different transactions here, and a savepoint covers only "

@@ -3,6 +3,7 @@ using System.Transactions;
 using Ccr.CcrManager;
 using Ccr.CcrManager.Health;
 using Ccr.Client;
+using Ccr.Client.Ambient;
 using Ccr.Protocol;
 using Ccr.Resources.Xa;
 using Ccr.SystemTransactions;
@@ -215,7 +216,8 @@ public sealed partial class CcrRuntime : ICcrRunner, IAsyncDisposable, IDisposab
     private async ValueTask<XaConnection> JoinAsync(XaDatabase known, BranchMode mode, CancellationToken cancellation)
     {
         RunningParts parts = await PartsAsync(cancellation).ConfigureAwait(false);
-        return TransactionContext.Scope is null && TransactionContext.Current is not null
+        WorkPlace place = TransactionContext.Locate();
+        return place.Scope is null && place.Join() is not null
             ? await known.OpenAsync(mode == BranchMode.ReadOnly ? ReadOnly : null, cancellation).ConfigureAwait(false)
             : await parts.Transactions.OpenInScopeAsync(known, mode, cancellation).ConfigureAwait(false);
     }

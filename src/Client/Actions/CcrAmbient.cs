@@ -1,3 +1,5 @@
+using Ccr.Client.Ambient;
+
 namespace Ccr.Client;
 
 /// <summary>
@@ -10,11 +12,20 @@ public static class CcrAmbient
     /// The ambient transaction, or null. It may be that of the current TransactionScope. The getter throws if there is
     /// a transaction that cannot be identified.
     /// </summary>
-    internal static AtomicAction? Action =>
-        TransactionContext.Request is null ? (TransactionContext.Current as TransactionContext.Root)?.Action : null;
+    internal static AtomicAction? Action
+    {
+        get
+        {
+            WorkPlace place = TransactionContext.Locate();
+            return place is WorkPlace.InRequest ? null : (place.Join() as TransactionContext.Root)?.Action;
+        }
+    }
 
     /// <summary>The branch of the request that a Server is handling, or null.</summary>
-    internal static BranchContext? Branch => (TransactionContext.Entered as TransactionContext.Subordinate)?.Branch;
+    internal static BranchContext? Branch =>
+        TransactionContext.Locate() is WorkPlace.InRequest place
+            ? ((TransactionContext.Subordinate)place.Use()).Branch
+            : null;
 
     /// <summary>Makes this transaction ambient, until the result is disposed of.</summary>
     public static IDisposable Enter(AtomicAction action)
@@ -36,13 +47,4 @@ public static class CcrAmbient
     /// Leaves the current transaction until the result is disposed of, as a TransactionScope with Suppress does.
     /// </summary>
     public static IDisposable EnterNothing() => TransactionContext.EnterNothing();
-
-    /// <summary>
-    /// Adds a source of the ambient transaction. Sources are queried in the order in which they were added.
-    /// </summary>
-    internal static void AddSource(Func<AtomicAction?> source)
-    {
-        ArgumentNullException.ThrowIfNull(source);
-        TransactionContext.AddSource(source);
-    }
 }

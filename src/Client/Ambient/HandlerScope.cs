@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Transactions;
 using DataIsolation = System.Data.IsolationLevel;
 
@@ -30,13 +31,14 @@ internal sealed class HandlerScope(Transaction transaction, DataIsolation level,
     /// <summary>True while the work runs, in an inner scope with Suppress or RequiresNew.</summary>
     public bool IsSuspended => !_hasEnded && !IsCurrent;
 
+    [SuppressMessage("ApiDesign", "RS0030", Justification = "It is part of the one query.")]
     private static Transaction? Ambient
     {
         get
         {
             try
             {
-                return TransactionContext.DriverScope;
+                return Transaction.Current;
             }
             catch (InvalidOperationException)
             {

@@ -8,7 +8,7 @@ namespace Ccr.Client;
 /// The transaction that the running code works in. A <see cref="Root"/> was begun in this process. A
 /// <see cref="Subordinate"/> is a service's branch of its caller's transaction.
 /// </summary>
-internal abstract partial class TransactionContext
+internal closed partial class TransactionContext
 {
     /// <summary>The same object for all code and all requests in this transaction.</summary>
     public abstract object Identity { get; }

@@ -1,4 +1,5 @@
 using System.Transactions;
+using Ccr.Client.Ambient;
 
 namespace Ccr.Client;
 
@@ -11,13 +12,15 @@ internal static class EscapedWrites
     private static readonly AsyncLocal<Begun?> Latest = new();
 
     /// <summary>The fence of the attempt or the service's branch that has started the running code.</summary>
-    public static AttemptFence? Fence => RunAttempt.Fence ?? TransactionContext.OutlivedBranch;
+    public static AttemptFence? Fence =>
+        RunAttempt.Fence ?? (TransactionContext.Locate() is WorkPlace.Outlived outlived ? outlived.Fence : null);
 
     /// <summary>
     /// True if writes of the running code must be checked. Read this property only outside a transaction.
     /// </summary>
     public static bool AreWatched => (Fence is { HasCommitted: false } || Unentered is not null)
-        && !TransactionContext.IsEntered && CurrentScope.Find().Scope is null && TransactionContext.Scope is null;
+        && TransactionContext.Locate() is WorkPlace.None or WorkPlace.Outlived { Scope: null }
+        && CurrentScope.Find().Scope is null;
 
     /// <summary>
     /// The open transaction that the running code has begun. A task that was started in a later scope, such as one with
@@ -82,7 +85,8 @@ internal static class EscapedWrites
     /// <summary>Call it when Ccr joins a TransactionScope.</summary>
     public static void WarnOfNewScope()
     {
-        if (RunAttempt.Current is null && Fence is { HasFailed: true } fence && !TransactionContext.IsEntered)
+        if (RunAttempt.Current is null && Fence is { HasFailed: true } fence
+            && TransactionContext.Locate() is not WorkPlace.Entered)
         {
             fence.WarnOfNewTransaction();
         }

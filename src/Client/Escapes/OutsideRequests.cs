@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using System.Transactions;
+using Ccr.Client.Ambient;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Client;
@@ -37,8 +39,13 @@ internal sealed class OutsideRequests : IObserver<DiagnosticListener>, IObserver
         new(static () => DiagnosticListener.AllListeners.Subscribe(new OutsideRequests()));
 
     /// <summary>Also true in a scope that Ccr has not joined yet.</summary>
-    private static bool IsInTransaction => TransactionContext.Open is not null
-        || (!TransactionContext.IsEntered && TransactionContext.ScopeOrNull is not null);
+    private static bool IsInTransaction => TransactionContext.Locate() switch
+    {
+        Transaction or WorkPlace.Outlived { Scope: not null } => true,
+        WorkPlace.None or WorkPlace.CompletedScope or WorkPlace.Outlived => false,
+        WorkPlace.InAction entered => entered.Root.Action.State.IsOpen,
+        WorkPlace.InRequest => true,
+    };
 
     /// <summary>Starts to listen, for the rest of the process. Call it before a transaction can be ambient.</summary>
     public static void Watch() => _ = Subscription.Value;

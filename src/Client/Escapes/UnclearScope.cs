@@ -1,3 +1,5 @@
+using Ccr.Client.Ambient;
+
 namespace Ccr.Client;
 
 /// <summary>
@@ -9,7 +11,7 @@ internal static class UnclearScope
     private const string Separate = "If you want a separate transaction, put CcrAmbient.EnterNothing() around it.";
 
     /// <summary>Why the scope of the running code cannot be used, and what to do.</summary>
-    public static string Advice => TransactionContext.Request is null
+    public static string Advice => TransactionContext.Locate() is not WorkPlace.InRequest
         ? "A TransactionScope is not part of the transaction of CcrAmbient.Enter, and could commit without it. To get "
             + $"one transaction, remove the scope, or use RunAsync instead of BeginAsync. {Separate}"
         : "This code runs in a branch of its caller's transaction. A TransactionScope would be a separate transaction, "
@@ -20,7 +22,7 @@ internal static class UnclearScope
     /// <exception cref="InvalidOperationException">The running code is in such a scope.</exception>
     public static void Check(string target)
     {
-        if (TransactionContext.IsInUnclearScope)
+        if (TransactionContext.Locate() is WorkPlace.Entered { HasUnclearScope: true })
         {
             throw new InvalidOperationException(MessageFor(target));
         }

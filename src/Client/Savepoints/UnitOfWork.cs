@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Ccr.Client.Ambient;
 
 namespace Ccr.Client;
 
@@ -41,7 +42,7 @@ internal sealed class UnitOfWork
 
     /// <summary>True in RunAsync and in a service's branch, until the commit.</summary>
     public bool WarnsOfUnsaved { get; private set; } =
-        RunAttempt.Current is not null || TransactionContext.Request is not null;
+        RunAttempt.Current is not null || TransactionContext.Locate() is WorkPlace.InRequest;
 
     /// <summary>The transaction's log for warnings. Null until a savepoint has been rolled back.</summary>
     public LineLog? LinesAfterRollback { get; set; }
@@ -67,8 +68,8 @@ internal sealed class UnitOfWork
         {
             try
             {
-                return TransactionContext.Request?.Identity ?? TransactionContext.Scope?.TransactionInformation
-                    ?? TransactionContext.Current?.Identity;
+                WorkPlace place = TransactionContext.Locate();
+                return place.Request?.Identity ?? place.Scope?.TransactionInformation ?? place.Join()?.Identity;
             }
             catch (InvalidOperationException)
             {

@@ -11,7 +11,7 @@ namespace Ccr.Messaging;
 /// </summary>
 internal sealed class DeferringDispatcher(IDispatcher inner, CcrRuntime ccr) : IDispatcher
 {
-    public static bool IsInTransaction => TransactionContext.IsActive;
+    public static bool IsInTransaction => TransactionContext.Locate().IsActive;
 
     public ValueTask StartAsync(CancellationToken stoppingToken) => inner.StartAsync(stoppingToken);
 

@@ -1,6 +1,7 @@
 using System.Data;
 using System.Data.Common;
 using Ccr.Client;
+using Ccr.Client.Ambient;
 using Ccr.Resources.Xa;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 using Microsoft.EntityFrameworkCore.Infrastructure;
@@ -201,15 +202,17 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
     private void OnUnmanagedOpen()
     {
         string name = _connection!.Context.GetType().Name;
-        if (TransactionContext.Entered is not null)
+        WorkPlace place = TransactionContext.Locate();
+        if (place is WorkPlace.Entered entered)
         {
+            entered.Use();
             throw new InvalidOperationException(
                 $"{name} was pointed from {Home.Database.Name} to a connection that Ccr does not manage, so it cannot "
                 + "join this transaction, and nothing was executed. Pass that database to UseCcr. For work that "
                 + "commits on its own, use CcrAmbient.EnterNothing().");
         }
 
-        if (TransactionContext.Scope is not null && _ccr.IsFirst(nameof(ContextLog.ContextNotManaged)))
+        if (place.Scope is not null && _ccr.IsFirst(nameof(ContextLog.ContextNotManaged)))
         {
             ContextLog.ContextNotManaged(Logger, name, Home.Database.Name, OutsideWarning.UnmanagedScope);
         }

@@ -1,4 +1,5 @@
 using Ccr.Client;
+using Ccr.Client.Ambient;
 using Wolverine;
 using Wolverine.Runtime;
 
@@ -23,9 +24,8 @@ internal sealed class PublishRule(string database) : IEnvelopeRule
             return;
         }
 
-        object? current = TransactionContext.Request is null && TransactionContext.Scope is { } scope
-            ? scope
-            : TransactionContext.Current?.Identity;
+        WorkPlace place = TransactionContext.Locate();
+        object? current = place is not WorkPlace.InRequest && place.Scope is { } scope ? scope : place.Join()?.Identity;
         if (bus.Transaction is TransactionOutbox enlisted && enlisted.TryAdd(current, outgoing))
         {
             return;

@@ -50,11 +50,13 @@ public sealed class Outbox : ICcrOutbox
         string origin = await relay.Origin.ProvideAsync(cancellationToken).ConfigureAwait(false);
         MessageDatabase database = relay.Database;
         XaConnection connection = await _runtime.OpenAsync(database.Name, cancellationToken).ConfigureAwait(false);
-        AtomicAction? root = (XaActions.TransactionFor(database.Application) as TransactionContext.Root)?.Action;
+        TransactionContext? current = XaActions.TransactionFor(database.Application);
+        AtomicAction? root = (current as TransactionContext.Root)?.Action;
+        TransactionContext.Subordinate? request = current as TransactionContext.Subordinate;
         WrittenMessages written = _transactions.GetOrAdd(
             connection,
             _ => new WrittenMessages(
-                $"{(root is null ? OutboxActions.Of(TransactionContext.Request!.Branch) : relay.Actions.Of(root))}",
+                $"{(root is null ? OutboxActions.Of(request!.Branch) : relay.Actions.Of(root))}",
                 database.Time));
         using SemaphoreLease turn = await written.OneAtATime.EnterAsync(cancellationToken).ConfigureAwait(false);
         try

@@ -54,7 +54,7 @@ internal sealed class SnapshotReads : IAsyncDisposable
 
         await Queue.TakeAsync(ReaderOf(sessions, cancel) with { NeedsQuiet = needsQuiet }, cancel)
             .ConfigureAwait(false);
-        _parts.Transactions.FindAction(TransactionContext.Scope!)!.Seal(
+        _parts.Transactions.FindAction(TransactionContext.Locate().Scope!)!.Seal(
             $"ReadAsync has a snapshot of only {string.Join(", ", databases.Select(one => one.Name))}. Name each "
             + "database in its call. Call services outside it.");
         try

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Data.Common;
 using System.Transactions;
 using Ccr.Client;
+using Ccr.Client.Ambient;
 using Ccr.Common.Utilities;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
@@ -134,8 +135,9 @@ public sealed class CcrTransactions : IAsyncDisposable
     /// <summary>Also takes a database that the constructor did not get.</summary>
     internal ValueTask<XaConnection> OpenInScopeAsync(XaDatabase known, BranchMode mode, CancellationToken cancellation)
     {
-        Transaction transaction = TransactionContext.Scope ?? throw new InvalidOperationException(
-            TransactionContext.Request is not null ? ErrorMessages.NoScopeInHandler
+        WorkPlace place = TransactionContext.Locate();
+        Transaction transaction = place.Scope ?? throw new InvalidOperationException(
+            place is WorkPlace.InRequest ? ErrorMessages.NoScopeInHandler
             : EscapedWrites.Fence is { HasFailed: true } ? ErrorMessages.AttemptOver
             : ErrorMessages.NoScope);
         return OpenAsync(transaction, known, mode == BranchMode.ReadWrite
@@ -212,9 +214,10 @@ public sealed class CcrTransactions : IAsyncDisposable
             throw new ArgumentException("Name the databases that the scope may use.", nameof(databases));
         }
 
-        Transaction transaction = TransactionContext.Request is not null
+        WorkPlace place = TransactionContext.Locate();
+        Transaction transaction = place is WorkPlace.InRequest
             ? throw new InvalidOperationException(ErrorMessages.AssistInHandler)
-            : TransactionContext.Scope ?? throw new InvalidOperationException(ErrorMessages.NoScope);
+            : place.Scope ?? throw new InvalidOperationException(ErrorMessages.NoScope);
         XaDatabase[] known = [.. databases.Select(Of)];
         Array.ForEach(known, SourceCheck.IsAssistable);
         PrivateMembers.RequireForAssistedMode();
@@ -281,8 +284,9 @@ public sealed class CcrTransactions : IAsyncDisposable
 
     private Lazy<Task<ScopeAction>> Add(Transaction transaction, bool isRun, bool isAssisted)
     {
-        if (TransactionContext.Entered is not null)
+        if (TransactionContext.Locate() is WorkPlace.Entered entered)
         {
+            entered.Use();
             throw new InvalidOperationException(UnclearScope.Advice);
         }
 

@@ -25,7 +25,7 @@ internal sealed class Attempt(CancellationToken stopped, Func<bool>? isLate = nu
     private const int TokenDigits = 32;
 
     private readonly ExecutionContext _transaction = ExecutionContext.Capture()!;
-    private readonly TransactionContext? _context = TransactionContext.Current;
+    private readonly TransactionContext? _context = TransactionContext.Locate().Join();
     private readonly CancellationTokenSource _closing = new();
     private readonly TaskCompletionSource _unused = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _lock = new();

@@ -49,7 +49,7 @@ public sealed class RepeatedRequestTests(World world) : IAsyncLifetime
     {
         await using TestService billing = await TestService.StartAsync(world.Osaka, world.NewName("osaka"), work: _ =>
         {
-            TransactionContext.Request!.Branch.NoteOverload("bank");
+            TransactionContext.Locate().Request!.Branch.NoteOverload("bank");
             return Task.CompletedTask;
         });
         await world.Tokyo.FindsAsync(billing.Service.Name);

@@ -74,13 +74,13 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
 
         if (DriverTraits.SourceOf(connection) is { } source && Sources.TryGetValue(source, out XaDatabase? database))
         {
-            if (TransactionContext.IsActive && Writes(value.Value, database.Engine, connection)
+            if (TransactionContext.Locate().IsActive && Writes(value.Value, database.Engine, connection)
                 && !IsBranchSession(database, connection) && Warned.TryAdd(database, null))
             {
                 Warn(database);
             }
         }
-        else if (scope is not null || TransactionContext.Open is not null || EscapedWrites.AreWatched)
+        else if (scope is not null || TransactionContext.Locate().FindOpen() is not null || EscapedWrites.AreWatched)
         {
             string context = EfCoreNames.Context.ValueOf(value.Value)?.GetType().Name ?? "DbContext";
             bool writes = Writes(value.Value, s_engineOf?.Invoke(connection), connection);
@@ -103,7 +103,7 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
     {
         try
         {
-            scope = TransactionContext.DriverScope;
+            scope = TransactionContext.Locate().DriverScope;
             return true;
         }
         catch (InvalidOperationException)
@@ -125,7 +125,7 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
         }
         else
         {
-            TransactionContext.Begun?.Lines.WarnOutside(OutsideWarning.OtherConnection, line);
+            TransactionContext.Locate().Find()?.Lines.WarnOutside(OutsideWarning.OtherConnection, line);
         }
     }
 
@@ -140,6 +140,6 @@ internal sealed class EfCoreCommands : IObserver<DiagnosticListener>, IObserver<
     /// True for <see cref="XaConnection.Inner"/> and the copies of it that the application has borrowed.
     /// </summary>
     private static bool IsBranchSession(XaDatabase database, DbConnection connection) =>
-        TransactionContext.Begun?.Find(database.Name) is XaBranch own
+        TransactionContext.Locate().Find()?.Find(database.Name) is XaBranch own
         && DriverTraits.BackendOf(own.Connection.Inner) == DriverTraits.BackendOf(connection);
 }

@@ -32,13 +32,13 @@ internal sealed class JoinedBranch(XaConnection connection, Transaction? scope, 
     /// <summary>True if the running code works in this branch's transaction.</summary>
     public bool IsCurrent => IsCurrentScope(scope) && (scope is not null || Entered == _entered);
 
-    private static object? Entered => TransactionContext.Current?.Identity;
+    private static object? Entered => TransactionContext.Locate().Join()?.Identity;
 
     public static bool IsCurrentScope(Transaction? scope)
     {
         try
         {
-            return TransactionContext.Scope == scope;
+            return TransactionContext.Locate().Scope == scope;
         }
         catch (InvalidOperationException)
         {

@@ -3,6 +3,7 @@ using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
 using System.Transactions;
 using Ccr.Client;
+using Ccr.Client.Ambient;
 using IsolationLevel = System.Data.IsolationLevel;
 
 namespace Ccr.Resources.Xa;
@@ -109,7 +110,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
     {
         if (BeginOpening(isMoving: false))
         {
-            Transaction? scope = TransactionContext.Scope;
+            Transaction? scope = TransactionContext.Locate().Scope;
             Join(await _database.OpenAsync(cancellation: cancellationToken).ConfigureAwait(false), scope);
         }
         else
@@ -159,7 +160,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
         }
         else if (transaction is not null)
         {
-            if (!transaction.Equals(TransactionContext.DriverScope))
+            if (!transaction.Equals(TransactionContext.Locate().DriverScope))
             {
                 throw CannotJoin();
             }
@@ -295,7 +296,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
                     : joined.Connection; // a branch that is over gives its own reason
         }
 
-        if (_isUnmanaged || !TransactionContext.IsActive)
+        if (_isUnmanaged || !TransactionContext.Locate().IsActive)
         {
             return null;
         }
@@ -325,7 +326,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
     {
         if (BeginOpening(isMoving))
         {
-            Join(Blocking.Run(_database.OpenAsync()), TransactionContext.Scope);
+            Join(Blocking.Run(_database.OpenAsync()), TransactionContext.Locate().Scope);
         }
         else
         {
@@ -369,7 +370,8 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
             return false;
         }
 
-        if (TransactionContext.Scope is not null && XaActions.TransactionFor(_database) is not TransactionContext.Root)
+        WorkPlace place = TransactionContext.Locate();
+        if (place.Scope is not null && XaActions.TransactionFor(_database) is not TransactionContext.Root)
         {
             UnclearScope.Check(_database.Name);
             throw new InvalidOperationException(
@@ -377,7 +379,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
                 + "Ccr is not running: call AddCcr, and start the host before the scope.");
         }
 
-        return TransactionContext.IsActive;
+        return place.IsActive;
     }
 
     private void Join(XaConnection branch, Transaction? scope)

@@ -1,6 +1,7 @@
 using System.Data.Common;
 using System.Transactions;
 using Ccr.Client;
+using Ccr.Client.Ambient;
 using Ccr.Protocol.Names;
 using IsolationLevel = System.Data.IsolationLevel;
 
@@ -69,10 +70,10 @@ public static class XaActions
             await registration.EnsureAsync(context, cancellation).ConfigureAwait(false);
         }
 
-        TransactionContext.Subordinate? request = TransactionContext.Request is { } own && own.Branch == context
-            ? own
-            : null;
-        if (request is not null && TransactionContext.HandlerRun is { } run && !options.Isolation.Satisfies(run.Level))
+        WorkPlace place = TransactionContext.Locate();
+        TransactionContext.Subordinate? request = place.Request is { } own && own.Branch == context ? own : null;
+        if (request is not null && place is WorkPlace.HandlerRun { Run: var run }
+            && !options.Isolation.Satisfies(run.Level))
         {
             options = options with { Isolation = run.Level };
         }
@@ -149,18 +150,21 @@ public static class XaActions
     /// <summary>The current transaction. The database's runtime is started first, so that it can join.</summary>
     internal static TransactionContext? TransactionFor(XaDatabase database)
     {
-        if (!TransactionContext.IsEntered)
+        WorkPlace place = TransactionContext.Locate();
+        if (place is WorkPlace.Entered entered)
         {
-            DatabaseHost.Of(database)?.Start();
+            return entered.Use();
         }
 
-        return TransactionContext.CurrentFor(database);
+        DatabaseHost.Of(database)?.Start();
+        return place.Scope is { } scope ? TransactionContext.Scopes?.Join(scope, database)?.Context : null;
     }
 
     /// <summary>An action that nobody has entered is the current scope's, in which libraries will enlist.</summary>
     private static async ValueTask<XaConnection> OfScopeAsync(ValueTask<XaConnection> opening)
     {
-        Transaction? scope = TransactionContext.IsEntered ? null : TransactionContext.Scope;
+        WorkPlace place = TransactionContext.Locate();
+        Transaction? scope = place is WorkPlace.Entered ? null : place.Scope;
         XaConnection connection = await opening.ConfigureAwait(false);
         connection.Scope ??= scope;
         return connection;

@@ -6,6 +6,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Transactions;
 using Ccr.Client;
+using Ccr.Client.Ambient;
 using Ccr.Protocol.Messages;
 using IsolationLevel = System.Data.IsolationLevel;
 
@@ -159,7 +160,8 @@ public class XaConnection : DbConnection, IStatementOwner
     /// <summary>The connection cannot be enlisted in any transaction other than its own.</summary>
     public override void EnlistTransaction(Transaction? transaction)
     {
-        Transaction? own = Scope ?? (TransactionContext.IsInHandlerRun ? TransactionContext.DriverScope : null);
+        WorkPlace place = TransactionContext.Locate();
+        Transaction? own = Scope ?? (place is WorkPlace.HandlerRun ? place.DriverScope : null);
         if (transaction is null || !transaction.Equals(own))
         {
             throw new InvalidOperationException(Scope is null

@@ -4,6 +4,7 @@ using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
 using System.Transactions;
 using Ccr.Client;
+using Ccr.Client.Ambient;
 using Microsoft.EntityFrameworkCore.Storage;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -34,7 +35,7 @@ internal static class BranchAwareConnection
 
     /// <summary>Called by the generated override, with the value of the provider's property.</summary>
     internal static Transaction? Filter(Transaction? byProvider) =>
-        TransactionContext.IsInHandlerRun ? null : byProvider;
+        TransactionContext.Locate() is WorkPlace.HandlerRun ? null : byProvider;
 
     private static Type Derive(Type parent, MethodInfo getter)
     {

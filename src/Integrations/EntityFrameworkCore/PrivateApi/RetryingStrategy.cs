@@ -4,6 +4,7 @@ using System.Reflection;
 using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
 using Ccr.Client;
+using Ccr.Client.Ambient;
 using Ccr.Resources.Xa;
 using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.EntityFrameworkCore.Storage;
@@ -21,8 +22,14 @@ internal static class RetryingStrategy
 
     private static readonly ConcurrentDictionary<Type, Lazy<(Type Type, FieldInfo[] Fields)>> Subclasses = new();
 
-    private static bool IsInRun =>
-        TransactionContext.IsInHandlerRun || (RunAttempt.Current is not null && TransactionContext.Scope is not null);
+    private static bool IsInRun
+    {
+        get
+        {
+            WorkPlace place = TransactionContext.Locate();
+            return place is WorkPlace.HandlerRun || (RunAttempt.Current is not null && place.Scope is not null);
+        }
+    }
 
     /// <summary>Called by the generated override of ShouldRetryOn, with the provider's result.</summary>
     internal static bool ShouldRetryOn(bool byProvider, Exception? error)

@@ -1,4 +1,5 @@
 using Ccr.Client;
+using Ccr.Client.Ambient;
 using Ccr.Http;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
@@ -45,9 +46,16 @@ internal sealed class CcrServerInterceptor(CcrService service) : Interceptor
                 (responses, within) => continuation(within.Reader(requestStream), responses, within))
             : continuation(requestStream, responseStream, context);
 
-    private static bool IsWithinAction(ServerCallContext context) =>
-        TransactionContext.Entered is TransactionContext.Subordinate
-        || context.GetHttpContext().Request.Headers.ContainsKey(ServiceRequest.GrpcHeader);
+    private static bool IsWithinAction(ServerCallContext context)
+    {
+        if (TransactionContext.Locate() is WorkPlace.InRequest entered)
+        {
+            entered.Use();
+            return true;
+        }
+
+        return context.GetHttpContext().Request.Headers.ContainsKey(ServiceRequest.GrpcHeader);
+    }
 
     private Task RunAsync<TRequest, TResponse>(
         ServerCallContext context, IServerStreamWriter<TResponse> responses,

@@ -1,5 +1,6 @@
 using System.Runtime.ExceptionServices;
 using Ccr.Client;
+using Ccr.Client.Ambient;
 using Ccr.Http;
 using Ccr.Protocol.Messages;
 using Grpc.Core;
@@ -12,10 +13,12 @@ internal sealed class IncomingCall<TResponse>(
 {
     public async Task RunAsync()
     {
-        if (TransactionContext.Entered is TransactionContext.Subordinate { Branch: var entered })
+        if (TransactionContext.Locate() is WorkPlace.InRequest entered)
         {
+            entered.Use();
+
             // The caller used the handler of HTTP. The middleware has let it in, but takes every gRPC status for 200.
-            await HandleAsync(entered, call.CancellationToken).ConfigureAwait(false);
+            await HandleAsync(entered.Request.Branch, call.CancellationToken).ConfigureAwait(false);
         }
         else if (await TryRunAsync().ConfigureAwait(false) is { } why)
         {
@@ -46,7 +49,7 @@ internal sealed class IncomingCall<TResponse>(
 
     private async Task HandleAsync(BranchContext branch, CancellationToken either)
     {
-        TransactionContext.Subordinate request = TransactionContext.Request!;
+        TransactionContext.Subordinate request = TransactionContext.Locate().Request!;
         ResponseCallbacks.AddTo(call.GetHttpContext());
         branch.Work.NoteHandler(call.Method);
         branch.Effect.IsAccepted |= call.RequestHeaders.Get(OutsideEffect.AcceptedHeader) is not null;

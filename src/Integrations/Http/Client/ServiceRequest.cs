@@ -21,7 +21,7 @@ internal abstract class ServiceRequest(string server)
     private volatile bool _hasOtherCause, _reasonFollows;
 
     /// <summary>True when the calling code works for an action.</summary>
-    public static bool IsWithinAction => TransactionContext.Current is not null;
+    public static bool IsWithinAction => TransactionContext.Locate().Join() is not null;
 
     /// <summary>The service's name as a Server.</summary>
     public string Server => server;
@@ -46,10 +46,10 @@ internal abstract class ServiceRequest(string server)
         if (!isRead)
         {
             UnclearScope.Check(server);
-            TransactionContext.Request?.HasOtherWork = true;
+            TransactionContext.Locate().Request?.HasOtherWork = true;
         }
 
-        return TransactionContext.Current switch
+        return TransactionContext.Locate().Join() switch
         {
             TransactionContext.Root root => new OfAction(server, root.Action),
             TransactionContext.Subordinate request => new OfBranch(server, request.Branch),

@@ -69,7 +69,7 @@ internal sealed class AnswerRecorder(HttpContext http) : IAnswerRecorder
     /// <inheritdoc/>
     public async Task RecordAsync(Func<Task> work)
     {
-        _entered = TransactionContext.Request;
+        _entered = TransactionContext.Locate().Request;
         IHttpResponseBodyFeature before = http.Features.GetRequiredFeature<IHttpResponseBodyFeature>();
         using CopiedStream copy = new(before.Stream);
         StreamResponseBodyFeature both = new(copy, before);

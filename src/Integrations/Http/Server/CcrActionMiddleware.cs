@@ -78,7 +78,7 @@ internal sealed class CcrActionMiddleware(RequestDelegate next, CcrService servi
                 context.Request is null ? either : branch.Stopped);
             using CancellationTokenRegistration cut = recorder.StopWhenCut(stop, aborted);
             http.RequestAborted = stop.Token; // what a handler does ends with its branch
-            TransactionContext.Subordinate request = TransactionContext.Request!;
+            TransactionContext.Subordinate request = TransactionContext.Locate().Request!;
             JoinedEndpoint endpoint = JoinedEndpoint.AddTo(http, request);
             ResponseCallbacks.AddTo(http);
             await next(http).ConfigureAwait(false);

@@ -43,7 +43,7 @@ internal sealed class JoinedEndpoint(IEndpointFeature? inner, TransactionContext
 
     private static async Task RunAsync(HttpContext http, RequestDelegate endpoint)
     {
-        if (TransactionContext.Request is { } request)
+        if (TransactionContext.Locate().Request is { } request)
         {
             TransactionContext.EnterEndpoint(request);
         }

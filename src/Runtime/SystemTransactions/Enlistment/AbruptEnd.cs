@@ -22,7 +22,7 @@ internal static class AbruptEnd
     {
         try
         {
-            if (transaction.Equals(TransactionContext.Scope))
+            if (transaction.Equals(TransactionContext.Locate().Scope))
             {
                 return false;
             }

@@ -1,5 +1,6 @@
 using System.Transactions;
 using Ccr.Client;
+using Ccr.Client.Ambient;
 using Ccr.Resources.Xa;
 using Microsoft.Extensions.Logging;
 
@@ -14,7 +15,7 @@ internal sealed class AmbientScopes : IScopeActions
 {
     private static readonly Lock Change = new();
     private static CcrTransactions[] s_live = [];
-    private static bool s_isSource;
+    private static bool s_isWatching;
 
     /// <summary>The databases that were added to any runtime of this process.</summary>
     public static IEnumerable<XaDatabase> Databases => Volatile.Read(ref s_live).SelectMany(one => one.Databases);
@@ -24,12 +25,10 @@ internal sealed class AmbientScopes : IScopeActions
         lock (Change)
         {
             s_live = [.. s_live, transactions];
-            if (!s_isSource)
+            TransactionContext.Scopes ??= new AmbientScopes();
+            if (!s_isWatching)
             {
-                s_isSource = true;
-                IScopeActions scopes = TransactionContext.Scopes = new AmbientScopes();
-                TransactionContext.AddSource(() => Volatile.Read(ref s_live) is [_, ..]
-                    && TransactionContext.Scope is { } scope ? scopes.Join(scope, database: null) : null);
+                s_isWatching = true;
                 EfCoreCommands.ReportTo(OnStockCommand, Warn, UsualDriver.EngineOf);
                 OutsideRequests.Watch();
                 DriverWrites.Watch();
@@ -43,6 +42,10 @@ internal sealed class AmbientScopes : IScopeActions
         lock (Change)
         {
             s_live = [.. s_live.Where(one => one != transactions)];
+            if (s_live.Length == 0)
+            {
+                TransactionContext.Scopes = null;
+            }
         }
     }
 
@@ -90,7 +93,7 @@ internal sealed class AmbientScopes : IScopeActions
         {
             live.FirstOrDefault()?.StockScopes.ExecutesWithoutScope(command);
         }
-        else if (TransactionContext.IsInHandlerRun)
+        else if (TransactionContext.Locate() is WorkPlace.HandlerRun)
         {
             live.FirstOrDefault()?.StockScopes.ExecutesInRun(command, run: null);
         }

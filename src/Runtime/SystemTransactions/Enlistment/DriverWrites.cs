@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Ccr.Client;
+using Ccr.Client.Ambient;
 using Ccr.Databases.Contracts.Scanning;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
@@ -51,11 +52,22 @@ internal static class DriverWrites
         },
     });
 
-    private static TransactionContext? Watched(ActivitySource driver, string name) =>
-        DriverSpans.IsOwnCommand || (RunAttempt.Current is null && !TransactionContext.IsEntered)
-        || (driver.Name == Npgsql ? name.StartsWith("CONNECT ", StringComparison.Ordinal) : name != "Execute")
-            ? null
-            : TransactionContext.Open is { Effect.IsAccepted: false } open ? open : null;
+    private static TransactionContext? Watched(ActivitySource driver, string name)
+    {
+        if (DriverSpans.IsOwnCommand
+            || (driver.Name == Npgsql ? name.StartsWith("CONNECT ", StringComparison.Ordinal) : name != "Execute"))
+        {
+            return null;
+        }
+
+        WorkPlace place = TransactionContext.Locate();
+        if (RunAttempt.Current is null && place is not WorkPlace.Entered)
+        {
+            return null;
+        }
+
+        return place.FindOpen() is { Effect.IsAccepted: false } open ? open : null;
+    }
 
     private static void Check(Activity span, TransactionContext transaction, object? initialTags)
     {
@@ -63,7 +75,8 @@ internal static class DriverWrites
         int backend = NumberOf(span, "db.npgsql.connection_id", "db.connection_id") ?? 0;
         bool isEnlisted = CurrentScope.Find().Transaction is { } scope
             && EnlistedDrivers.HasSession(scope, backend, place => MayHaveRunAt(place, span, transaction));
-        if ((isEnlisted && !TransactionContext.IsInUnclearScope)
+        WorkPlace here = TransactionContext.Locate();
+        if ((isEnlisted && here is not WorkPlace.Entered { HasUnclearScope: true })
             || TextOf(span, "db.query.text", "db.statement", "db.stored_procedure.name") is not { } sql)
         {
             return;
@@ -93,12 +106,12 @@ internal static class DriverWrites
 
         string text = isEnlisted
             ? UnclearScope.MessageFor(database.Name)
-            : $"{(TransactionContext.IsInMiddleware ? "A service's middleware" : "The work")} has written to "
+            : $"{(here is WorkPlace.Middleware ? "A service's middleware" : "The work")} has written to "
                 + $"{database.Name} on a driver's own connection, which is not part of the transaction. A rollback "
                 + "cannot undo that, so check the data. Get the connection from OpenAsync or UseCcr. If the write is "
                 + "meant to commit on its own, put it in a TransactionScope with Suppress.";
         transaction.Effect.Note(text);
-        if (writes == true && enlists == true && isSameHost && !hasFailed && !TransactionContext.IsInMiddleware)
+        if (writes == true && enlists == true && isSameHost && !hasFailed && here is not WorkPlace.Middleware)
         {
             Refusal why = new(RefusalCode.EffectOutside, text);
             transaction.ForbidCommit(why);

@@ -2,6 +2,7 @@ using System.Data.Common;
 using System.Text.RegularExpressions;
 using System.Transactions;
 using Ccr.Client;
+using Ccr.Client.Ambient;
 using Ccr.Resources.Xa;
 
 namespace Ccr.SystemTransactions;
@@ -23,8 +24,9 @@ internal sealed partial class StockScopes(CcrTransactions owner)
             WarnIfOutside(command);
         }
 
-        if (command.Writes && !OptsOut(command) && TransactionContext.IsInUnclearScope && !IsOfMiddleware(command)
-            && !OpenTransaction.HasSession(connection))
+        if (command.Writes && !OptsOut(command)
+            && TransactionContext.Locate() is WorkPlace.Entered { HasUnclearScope: true } place
+            && !IsOfMiddleware(command, place) && !OpenTransaction.HasSession(connection))
         {
             throw new InvalidOperationException(UnclearScope.MessageFor(connection.Database));
         }
@@ -75,7 +77,8 @@ internal sealed partial class StockScopes(CcrTransactions owner)
             return;
         }
 
-        if (TransactionContext.Open is null)
+        WorkPlace place = TransactionContext.Locate();
+        if (place.FindOpen() is null)
         {
             if (!OptsOut(command) && AmbientScopes.Databases.FirstOrDefault(one => ConnectsTo(one, connection))
                 is { } database)
@@ -87,7 +90,7 @@ internal sealed partial class StockScopes(CcrTransactions owner)
         {
             WarnIfOutside(command);
         }
-        else if (!IsOfMiddleware(command))
+        else if (!IsOfMiddleware(command, place))
         {
             throw new InvalidOperationException(ErrorMessages.ContextWouldMiss(command.Context, connection.Database));
         }
@@ -96,8 +99,8 @@ internal sealed partial class StockScopes(CcrTransactions owner)
     public static bool TurnsEnlistingOff(string connectionString) => NoEnlistment().IsMatch(connectionString);
 
     /// <summary>True for middleware's own write, such as an access log. It must not save the endpoint's work.</summary>
-    private static bool IsOfMiddleware(StockCommand command) => TransactionContext.IsInMiddleware
-        && TransactionContext.Request?.Contexts.ContainsKey(command.Context) == false;
+    private static bool IsOfMiddleware(StockCommand command, WorkPlace place) =>
+        place is WorkPlace.Middleware middleware && !middleware.Request.Contexts.ContainsKey(command.Context);
 
     /// <summary>Warns if a command writes on a connection that has not enlisted.</summary>
     private void WarnIfOutside(StockCommand command)

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Transactions;
 using Ccr.Client;
+using Ccr.Client.Ambient;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
 using DataIsolation = System.Data.IsolationLevel;
@@ -40,9 +41,9 @@ internal sealed class JoinedRun(
     /// <summary>Returns false, and runs nothing, if the commit no longer waits for a new call.</summary>
     public async Task<bool> TryRunAsync(CancellationToken cancellation)
     {
-        Transaction? scope = TransactionContext.Scope;
-        TransactionContext? entered =
-            scope is null ? TransactionContext.Current : TransactionContext.Entered as TransactionContext.Subordinate;
+        WorkPlace place = TransactionContext.Locate();
+        Transaction? scope = place.Scope;
+        TransactionContext? entered = scope is null || place is WorkPlace.InRequest ? place.Join() : null;
         using IDisposable? inEntered = entered?.TryJoin(origin);
         entered = inEntered is null ? null : entered;
         AttemptFence? fence = scope is not null && RunAttempt.Fence is { } outer && outer.IsOf(scope) ? outer : null;
@@ -52,7 +53,7 @@ internal sealed class JoinedRun(
             return false;
         }
 
-        HandlerScope? outerRun = TransactionContext.HandlerRun is { HasEnded: false } open ? open : null;
+        HandlerScope? outerRun = place is WorkPlace.HandlerRun { Run: { HasEnded: false } open } ? open : null;
         using IDisposable? inRun = outerRun?.Runs.TryAdd(origin);
         HandlerRun? handler = scope is null && entered is TransactionContext.Subordinate request
             ? new(request, work, level, databases, time)
@@ -146,7 +147,8 @@ internal sealed class JoinedRun(
     /// </summary>
     private async Task RequireLevelOfBranchesAsync(TransactionContext? entered, CancellationToken cancellation)
     {
-        foreach (IApplicationBranch branch in (entered ?? TransactionContext.Begun)?.ListBranches() ?? [])
+        TransactionContext? transaction = entered ?? TransactionContext.Locate().Find();
+        foreach (IApplicationBranch branch in transaction?.ListBranches() ?? [])
         {
             if (branch is XaBranch { IsReadOnly: false, Request: not { IsRunning: false } } open)
             {

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Ccr.Client;
+using Ccr.Client.Ambient;
 using Ccr.Resources.Xa;
 
 namespace Ccr.SystemTransactions;
@@ -25,7 +26,8 @@ internal sealed class SavedContexts : IObserver<DiagnosticListener>, IObserver<K
             // The subscription ends with the listener.
             value.Subscribe(
                 this, static name => name == Saving
-                    || (name == Tracking && (RunAttempt.Current is not null || TransactionContext.IsInEndpoint)));
+                    || (name == Tracking && (RunAttempt.Current is not null
+                        || TransactionContext.Locate() is WorkPlace.InRequest { IsInEndpoint: true })));
         }
     }
 
@@ -37,13 +39,13 @@ internal sealed class SavedContexts : IObserver<DiagnosticListener>, IObserver<K
             RunAttempt.Current?.Track(entity);
         }
 
-        if (value.Key == Tracking && TransactionContext.IsInEndpoint
+        if (value.Key == Tracking && TransactionContext.Locate() is WorkPlace.InRequest { IsInEndpoint: true } place
             && EfCoreNames.EntryContext.ValueOf(EfCoreNames.TrackedEntry.ValueOf(value.Value)) is { } tracking)
         {
-            TransactionContext.Request?.Contexts.TryAdd(tracking.GetType().Name, true);
+            place.Request.Contexts.TryAdd(tracking.GetType().Name, true);
         }
 
-        if (value.Key == Saving && RunAttempt.Current is { } attempt && TransactionContext.IsActive
+        if (value.Key == Saving && RunAttempt.Current is { } attempt && TransactionContext.Locate().IsActive
             && ContextOf(value.Value!) is { } context
             && EfCoreNames.ContextId.ValueOf(context) is { } id)
         {

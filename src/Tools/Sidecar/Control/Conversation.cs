@@ -146,7 +146,7 @@ internal sealed class Conversation(
 
     private ValueTask OpenAsync(Attempt attempt, CancellationToken cancellation)
     {
-        AtomicAction action = ((TransactionContext.Root)TransactionContext.Current!).Action;
+        AtomicAction action = ((TransactionContext.Root)TransactionContext.Locate().Join()!).Action;
         byte[] line = (open with { Id = action.Id.ToString(), Token = attempt.Token }).ToLine();
         lock (_lock)
         {

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net.Sockets;
 using Ccr.Client;
+using Ccr.Client.Ambient;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -69,7 +70,9 @@ internal sealed class SidecarService(IServiceProvider services, SidecarOptions o
             _passing = Own(new PassingRelay(services.GetRequiredService<IHttpForwarder>(), program));
             _serving = new(
                 "Sidecar:Listen", listen,
-                http => TransactionContext.Request is null ? _passing.RelayAsync(http) : joining.RelayAsync(http))
+                http => TransactionContext.Locate() is WorkPlace.InRequest
+                    ? joining.RelayAsync(http)
+                    : _passing.RelayAsync(http))
             {
                 Filters = [.. SidecarSpans.Filters, .. services.GetServices<IStartupFilter>()],
                 TakesPlainHttp2 = true,

@@ -69,7 +69,7 @@ internal sealed class CallRelay(IReadOnlyDictionary<string, string> services, Op
     {
         using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted);
         CancellationToken undone =
-            (TransactionContext.Current as TransactionContext.Root)?.Action.State.Undone ?? default;
+            (TransactionContext.Locate().Join() as TransactionContext.Root)?.Action.State.Undone ?? default;
         using CancellationTokenRegistration closing = attempt.Closing.Register(() =>
         {
             if (undone.IsCancellationRequested && !attempt.HasTimedOut)
@@ -85,7 +85,7 @@ internal sealed class CallRelay(IReadOnlyDictionary<string, string> services, Op
         {
             HttpResponseMessage response = await SendAsync(http, attempt, stop.Token);
             if ((int)response.StatusCode >= StatusCodes.Status500InternalServerError
-                && TransactionContext.Request?.Branch is { } branch)
+                && TransactionContext.Locate().Request?.Branch is { } branch)
             {
                 await FailureRace.WaitForReasonAsync(branch); // it decides whether the first caller retries
             }

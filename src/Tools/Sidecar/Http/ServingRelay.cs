@@ -80,7 +80,7 @@ internal sealed class ServingRelay(CcrRuntime ccr, OpenAttempts attempts, Progra
         program.Direct(request, http);
         HttpResponseMessage? response = null;
         Exception? reason = null;
-        BranchContext branch = TransactionContext.Request!.Branch;
+        BranchContext branch = TransactionContext.Locate().Request!.Branch;
         RequestOutcome outcome = new(ccr, branch);
         request.Headers.Add(HttpMessages.IdHeader, branch.Action.ToString());
         try
@@ -137,7 +137,7 @@ internal sealed class ServingRelay(CcrRuntime ccr, OpenAttempts attempts, Progra
             catch (Exception e) when (e is not (RequestRejectedException or OperationCanceledException))
             {
                 // The first reason counts. After a further call, the savepoint reports only that it cannot be undone.
-                TransactionContext.Entered!.ForbidCommit(RefusalOf(e), reason = e);
+                TransactionContext.Locate().Join()!.ForbidCommit(RefusalOf(e), reason = e);
                 throw;
             }
         }
