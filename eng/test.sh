@@ -7,12 +7,6 @@ runner=$artifacts/bin/Ccr.TestRunner/release/Ccr.TestRunner.dll stamp=$artifacts
 # shellcheck source=/dev/null
 . eng/changed.sh
 
-# A pipe of the caller would reach the programs under test, and change how ARTEMIS checkpoints them.
-for inherited in /dev/fd/*; do
-  descriptor=${inherited##*/}
-  [ ! -p "$inherited" ] || [ "$descriptor" -le 2 ] || eval "exec $descriptor>&-"
-done
-
 if [[ ! -f $runner || ! -f $stamp || -n $(find tests/Tools/TestRunner -newer "$stamp") ]]; then
   (
     build_alone

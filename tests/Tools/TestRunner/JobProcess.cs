@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Microsoft.Win32.SafeHandles;
 
 namespace Ccr.TestRunner;
 
@@ -21,17 +22,26 @@ internal sealed class JobProcess(Checkout checkout, string results, int seed, bo
         string files = Path.Combine(results, job.Name);
         Array.ForEach([".xml", ".costs", ".needs"], ending => File.Delete(files + ending));
 
+        string[] words =
+        [
+            .. OperatingSystem.IsLinux() ? DefaultSignals : [],
+            .. job.First.Platform is { } platform ? [checkout.PathOf(platform.Script)] : Array.Empty<string>(),
+            "dotnet", checkout.AssemblyOf(job.First.Suite, BuildOf(job.First)), "-noColor", "-noAutoReporters",
+            "-filterVSTest", string.Join('|', job.Classes.Select(row => $"({row.Class.Filter})")),
+            "-result-xml", files + ".xml",
+        ];
+
         // A pipe would reach the programs under test. That changes their checkpoints, and daemons keep it open.
-        ProcessStartInfo start = new(
-            "sh",
-            [
-                "-c", "exec \"$@\" >\"$0\" 2>&1 </dev/null", files + ".log",
-                .. OperatingSystem.IsLinux() ? DefaultSignals : [],
-                .. job.First.Platform is { } platform ? [checkout.PathOf(platform.Script)] : Array.Empty<string>(),
-                "dotnet", checkout.AssemblyOf(job.First.Suite, BuildOf(job.First)), "-noColor", "-noAutoReporters",
-                "-filterVSTest", string.Join('|', job.Classes.Select(row => $"({row.Class.Filter})")),
-                "-result-xml", files + ".xml",
-            ]);
+        using SafeFileHandle nothing = File.OpenNullHandle();
+        using SafeFileHandle log =
+            File.OpenHandle(files + ".log", FileMode.Create, FileAccess.Write, FileShare.ReadWrite);
+        ProcessStartInfo start = new(words[0], words[1..])
+        {
+            StandardInputHandle = nothing,
+            StandardOutputHandle = log,
+            StandardErrorHandle = log,
+            InheritedHandles = [],
+        };
         SetEnvironment(start.Environment, job, files);
         using ServerDirectory servers = new();
         start.Environment["CCR_TEST_SERVER_DIRECTORY"] = servers.Path;
