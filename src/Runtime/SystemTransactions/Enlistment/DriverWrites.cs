@@ -71,31 +71,30 @@ internal static class DriverWrites
 
     private static void Check(Activity span, TransactionContext transaction, object? initialTags)
     {
-        // The drivers' versions use the names of several versions of OpenTelemetry's conventions.
         int backend = NumberOf(span, "db.npgsql.connection_id", "db.connection_id") ?? 0;
         bool isEnlisted = CurrentScope.Find().Transaction is { } scope
             && EnlistedDrivers.HasSession(scope, backend, place => MayHaveRunAt(place, span, transaction));
         WorkPlace here = TransactionContext.Locate();
         if ((isEnlisted && here is not WorkPlace.Entered { HasUnclearScope: true })
-            || TextOf(span, "db.query.text", "db.statement", "db.stored_procedure.name") is not { } sql)
+            || TextOf(span, "db.query.text", "db.stored_procedure.name") is not { } sql)
         {
             return;
         }
 
-        string settings = TextOf(span, "db.connection_string", "db.npgsql.data_source") ?? "";
+        string settings = TextOf(span, "db.npgsql.data_source") ?? "";
         bool isEnlisting = sql.StartsWith("XA ", StringComparison.Ordinal); // MySqlConnector's own statements
         UsualDriver driver = span.Source.Name == Npgsql ? UsualDriver.Npgsql : UsualDriver.MySqlConnector;
         bool? writes = isEnlisting || StockScopes.TurnsEnlistingOff(settings)
             ? false
             : SqlVerbs.Writes(sql, driver.Engine.ScannersFor(sql, session: null));
-        bool hasFailed = span.Status == ActivityStatusCode.Error || TextOf(span, "otel.status_code") == "ERROR";
+        bool hasFailed = span.Status == ActivityStatusCode.Error;
         if (writes == false || IsOfBranch(span, backend, transaction) || (hasFailed && HasLostSession(transaction))
             || DatabaseOf(span, transaction) is not var (database, isSameHost))
         {
             return;
         }
 
-        // Npgsql 10 and later show a source's name in place of its connection string. MySqlConnector 3 shows neither.
+        // Npgsql shows the connection string of a source that has no name. MySqlConnector shows neither.
         bool? enlists = settings.Contains('=', StringComparison.Ordinal) ? true
             : span.Source.Name == Npgsql ? DriverPools.NpgsqlEnlists(settings, backend)
             : DriverPools.MySqlEnlists(initialTags);
@@ -142,7 +141,7 @@ internal static class DriverWrites
     /// <summary>Another host name may stand for the same server, so it only leaves a doubt.</summary>
     private static (XaDatabase Database, bool IsSameHost)? DatabaseOf(Activity span, TransactionContext transaction)
     {
-        string? name = TextOf(span, "db.namespace", "db.name");
+        string? name = TextOf(span, "db.namespace");
         (string? host, int port) = ServerOf(span);
         (XaDatabase, bool)? found = null;
         foreach (XaDatabase database in DatabasesOf(transaction))
@@ -163,8 +162,8 @@ internal static class DriverWrites
         AmbientScopes.Databases.Concat(transaction.ListBranches().OfType<XaBranch>().Select(one => one.Where));
 
     private static (string? Host, int Port) ServerOf(Activity span) => (
-        TextOf(span, "server.address", "net.peer.name", "net.peer.ip"),
-        NumberOf(span, "server.port", "net.peer.port") ?? (span.Source.Name == Npgsql ? 5432 : 3306)
+        TextOf(span, "server.address"),
+        NumberOf(span, "server.port") ?? (span.Source.Name == Npgsql ? 5432 : 3306)
     );
 
     private static string? TextOf(Activity span, params ReadOnlySpan<string> tags)
