@@ -10,7 +10,7 @@ internal static class OriginalProcessor
     /// <summary>The checkpoints of 3ea278a1 and 824f871f need this.</summary>
     public static void RequireAvx512() => Require(Avx512, "AVX-512", "flag avx512f");
 
-    /// <summary>The checkpoints of 53056bd, 84610335 and 44657c39 need only this.</summary>
+    /// <summary>The checkpoints of 53056bd, 84610335, 44657c39 and 045b0823 need only this.</summary>
     public static void RequireAvx() => Require(Avx, "AVX", "flag avx");
 
     private static void Require(int registers, string name, string flags)

@@ -12,6 +12,9 @@ internal sealed record ServerArchive(string Release, string Engine)
     /// <summary>Release 0.6.0.</summary>
     internal const string Seventh = "44657c39";
 
+    /// <summary>Release 0.7.0.</summary>
+    internal const string Eighth = "045b0823";
+
     internal string Name { get; init; } = Engine;
 
     /// <summary>The data directory in the archive.</summary>
