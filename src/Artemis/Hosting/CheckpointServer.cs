@@ -124,9 +124,8 @@ public sealed class CheckpointServer : IAsyncDisposable
     internal static bool IsUrgent(string line) =>
         new[]
         {
-            NoCheckpoint, ReplicationLog.WithoutBackup, ReplicationLog.NoWitness, ReplicationLog.NeedsUpgrade,
-            ReplicationLog.GivesWay, DoorLog.ResetsClients, MultiNodeLog.StopsWithPart, MultiNodeLog.WaitsForPart,
-            CrashLoop.Prefix,
+            NoCheckpoint, ReplicationLog.WithoutBackup, ReplicationLog.NoWitness, ReplicationLog.GivesWay,
+            DoorLog.ResetsClients, MultiNodeLog.StopsWithPart, MultiNodeLog.WaitsForPart, CrashLoop.Prefix,
         }.Any(beginning => line.StartsWith(beginning, StringComparison.Ordinal))
         || line.Split(' ') is ["The", "trial", "restore", "of", "checkpoint", _, "failed:", ..];
 

@@ -8,7 +8,6 @@ internal static partial class ReplicationLog
     // CheckpointServer.IsUrgent recognizes errors by these prefixes, for callers that have only a Log delegate.
     internal const string WithoutBackup = "The program continues without its backup";
     internal const string NoWitness = "No response from the witness";
-    internal const string NeedsUpgrade = "The backup needs an upgrade";
     internal const string GivesWay = "This node cannot store checkpoints";
 
     /// <summary>The program runs without its backup.</summary>
@@ -25,15 +24,6 @@ internal static partial class ReplicationLog
     /// <remarks>Start the witness. Do not stop the primary.</remarks>
     [LoggerMessage(302, LogLevel.Error, NoWitness + ", so this node could not take over: {Reason}")]
     internal static partial void BackupWithoutWitness(this ILogger logger, string reason);
-
-    /// <summary>The backup's release is too old.</summary>
-    /// <remarks>Upgrade it. Do not rely on a failover.</remarks>
-    [LoggerMessage(
-        303, LogLevel.Error,
-        NeedsUpgrade + ": {Backup} has an earlier release of Ccr. Until it is upgraded, it cannot resume a program "
-        + "that this release started, and it rejects checkpoints with several processes or a private "
-        + "network.")]
-    internal static partial void BackupIsOlder(this ILogger logger, string backup);
 
     /// <summary>A node waits for the witness's decision.</summary>
     /// <remarks>Start the witness. Do not restart the group on both nodes.</remarks>

@@ -14,7 +14,7 @@ internal static class BackupLimits
     /// <summary>Bytes that follow a direct commit without a request: half of what a connection may queue.</summary>
     internal const int PushBytes = 4 << 20;
 
-    /// <summary>The newest jacket version whose programs this release can resume.</summary>
+    /// <summary>The newest jacket version that this release can resume. A primary of 0.7.0 warns without it.</summary>
     internal const int Jacket = (int)JacketProtocol.GroupVersion;
 
     /// <summary>How often the backup gets a heartbeat.</summary>

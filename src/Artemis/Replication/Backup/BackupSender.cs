@@ -18,7 +18,6 @@ internal sealed partial class BackupSender(CheckpointServerOptions options, Grou
     private readonly SemaphoreSlim _connecting = new(1);
     private readonly TaskCompletionSource _hasNotedEnd = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private FramedConnection? _connection;
-    private FramedConnection? _toldOf; // that its backup is older
     private (long Number, TaskCompletionSource<Refusal?> Answer)? _offered;
     private (FramedConnection? Connection, IReadOnlyList<PartName> Parts) _room = (null, []);
 
@@ -171,7 +170,6 @@ internal sealed partial class BackupSender(CheckpointServerOptions options, Grou
                 Serve(connection, want);
                 break;
             case BackupStored stored:
-                TellIfOlder(connection, stored.Jacket);
                 if (stored.Direct == DirectCommitsAgreed.Version)
                 {
                     _agreedOn = connection;
@@ -180,7 +178,6 @@ internal sealed partial class BackupSender(CheckpointServerOptions options, Grou
                 Answer(stored.Checkpoint, null);
                 break;
             case BackupRefused refused:
-                TellIfOlder(connection, refused.Jacket);
                 Answer(refused.Checkpoint, refused.Refusal);
                 break;
             default:
@@ -292,18 +289,6 @@ internal sealed partial class BackupSender(CheckpointServerOptions options, Grou
 
         connection.Send<BackupMessage>(new BackupPart(want.Segment, want.Offset, bytes));
         connection.Flush();
-    }
-
-    /// <summary>
-    /// An older backup stores what it understands, and would find out only at a failover that it cannot resume the
-    /// program.
-    /// </summary>
-    private void TellIfOlder(FramedConnection connection, int? jacket)
-    {
-        if ((jacket ?? 0) < BackupLimits.Jacket && Interlocked.Exchange(ref _toldOf, connection) != connection)
-        {
-            options.Events.BackupIsOlder(options.Settings.Backup!);
-        }
     }
 
     private void Answer(long number, Refusal? refusal)

@@ -71,7 +71,7 @@ internal static class PartnerQuery
         }
     }
 
-    /// <summary>The backup's newest checkpoint. Null if it does not respond in time, or is of release 0.3.0.</summary>
+    /// <summary>The backup's newest checkpoint. Null if it does not respond in time.</summary>
     internal static async Task<long?> NewestAsync(
         CheckpointServerOptions options, TimeSpan timeout, CancellationToken cancellation)
     {

@@ -3,7 +3,6 @@ using Ccr.Client;
 using Ccr.Common.Utilities;
 using Ccr.Protocol.Messages;
 using Ccr.TestSupport;
-using Ccr.Transport;
 
 namespace Ccr.Artemis.Tests;
 
@@ -63,26 +62,6 @@ public sealed class BackupTests
         Assert.Matches("only checkpoint 1, .* released checkpoint 2.* lose", bench.Backup.Loss);
         Assert.True((await bench.TakeAsync(jacket)).IsCommitted);
         Assert.Null(bench.Backup.Loss);
-    }
-
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task Only_a_backup_that_names_no_jacket_is_said_to_need_an_upgrade(bool stores)
-    {
-        await using BackupBench bench = await BackupBench.StartAsync();
-        using FakeJacket jacket = await bench.ProgramAsync();
-        Assert.True((await bench.TakeAsync(jacket)).IsCommitted);
-        Assert.DoesNotContain(bench.Logged, CheckpointServer.IsUrgent);
-
-        await using BackupSender feed = new(bench.Server.Options, bench.Server.Store);
-        await using FrameListener listener = FrameListener.Start("tcp:127.0.0.1:0", feed);
-        await using FramedConnection old = await FrameDialer.DialAsync(listener.Address, feed, CancellationToken.None);
-        old.Send<BackupMessage>(stores ? new BackupStored(2) : new BackupRefused(2, new(RefusalCode.Resource, "no")));
-        old.Flush();
-
-        await Until.TrueAsync(() => bench.Logged.Any(CheckpointServer.IsUrgent), "the user is told");
-        Assert.StartsWith("The backup needs an upgrade: osaka has", bench.Logged.Last(), StringComparison.Ordinal);
     }
 
     [Fact]

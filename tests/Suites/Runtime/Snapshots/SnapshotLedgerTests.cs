@@ -131,7 +131,7 @@ public sealed class SnapshotLedgerTests(Servers servers, ITestOutputHelper outpu
     {
         Ledger ledger = new(databases[0], databases[1]);
         await using Worker released = await Worker.RunAsync(
-            [.. await Worker.CommandOfAsync(ReleaseBuild.Last), .. DefaultsOf(databases), "Replica=load"]);
+            [.. await Worker.ReleasedCommandAsync(), .. DefaultsOf(databases), "Replica=load"]);
         await using Worker logging = await StartProcessAsync([.. SettingsOf(databases), InLog], "load");
         await using Worker killed = await StartProcessAsync(DefaultsOf(databases), "load");
         await Task.WhenAll(ledger.StartAsync(released), ledger.StartAsync(logging), ledger.StartAsync(killed));

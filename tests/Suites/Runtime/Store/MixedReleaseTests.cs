@@ -14,7 +14,7 @@ public sealed class MixedReleaseTests(Servers servers, ITestOutputHelper output)
     [InlineData("etcd")]
     public async Task Each_takes_over_the_slot_of_the_other_and_finishes_its_commit(string store)
     {
-        string[] released = await Worker.CommandOfAsync(ReleaseBuild.Last);
+        string[] released = await Worker.ReleasedCommandAsync();
         Db orders = await DatabaseAsync("orders", store == "mariadb"), stock = await DatabaseAsync("stock");
         using LocalEtcd? etcd = store == "etcd" ? new(1) : null;
         await (etcd?.StartAsync() ?? Task.CompletedTask);
@@ -33,7 +33,7 @@ public sealed class MixedReleaseTests(Servers servers, ITestOutputHelper output)
     public async Task A_release_finishes_a_commit_that_is_in_a_reserved_batch()
     {
         const int Rows = 300;
-        string[] released = await Worker.CommandOfAsync(ReleaseBuild.Last);
+        string[] released = await Worker.ReleasedCommandAsync();
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
         string[] settings = [.. SettingsOf(orders, stock), InLog];
         await using Worker killed = await StartProcessAsync(settings, failpoint: $"{AfterDecision}@{Rows}");

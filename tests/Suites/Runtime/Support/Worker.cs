@@ -17,11 +17,11 @@ public sealed class Worker : IAsyncDisposable
 
     public static string[] Command => ["dotnet", Path.Combine(AppContext.BaseDirectory, "Ccr.TestApp.dll"), "hosting"];
 
-    /// <summary>The program of a release, in which it is a project of its own.</summary>
-    public static async Task<string[]> CommandOfAsync(string release) =>
+    /// <summary>The program of the last release, in which it is a project of its own.</summary>
+    public static async Task<string[]> ReleasedCommandAsync() =>
     [
         "dotnet",
-        await ReleaseBuild.OfAsync(release, "tests/Programs/HostingWorker", "Ccr.HostingWorker.dll"),
+        await ReleaseBuild.OfAsync(ReleaseBuild.Last, "tests/Programs/HostingWorker", "Ccr.HostingWorker.dll"),
     ];
 
     public static Task<Worker> StartAsync(
