@@ -10,7 +10,7 @@ using Microsoft.Extensions.Hosting;
 namespace Ccr.Brokers.Tests;
 
 /// <summary>CAP with a transport that records messages, and hands those named "ask" to its subscriber.</summary>
-public sealed class CapShop : Shop, ITransport, IConsumerClientFactory, ICapSubscribe
+public sealed class CapShop : Shop, ITransport, IConsumerClientFactory
 {
     private const string Group = "shop.v1";
 
@@ -38,18 +38,10 @@ public sealed class CapShop : Shop, ITransport, IConsumerClientFactory, ICapSubs
     public Task<IConsumerClient> CreateAsync(string groupName, byte groupConcurrent) =>
         Task.FromResult<IConsumerClient>(new Client(this));
 
-    [CapSubscribe("ask", Group = "shop")]
-    public Task<int> AnswerAsync(int id) => Ccr.RunAsync(async _ =>
-    {
-        await SellAsync("orders", id);
-        await SellAsync("stock", id);
-        return id;
-    });
-
     protected override void Configure(IHostApplicationBuilder builder) => builder.Services
         .AddSingleton(new CapMessageQueueMakerService("recorder"))
         .AddSingleton<ITransport>(this).AddSingleton<IConsumerClientFactory>(this)
-        .AddSingleton<ICapSubscribe>(_ => this)
+        .AddSingleton<ICapSubscribe>(_ => new Subscriber(this))
         .AddDbContext<OrdersContext>((provider, options) =>
             options.UseNpgsql().UseCcr(provider.GetRequiredService<CcrRuntime>().Database("orders")))
         .AddCap(cap => (UsesContext ? cap.UseEntityFramework<OrdersContext>() : cap.UsePostgreSql(Orders))
@@ -60,6 +52,18 @@ public sealed class CapShop : Shop, ITransport, IConsumerClientFactory, ICapSubs
     {
         await base.StartAsync();
         await UntilAsync(() => Task.FromResult(Seen.Lines("CAP started").Length > 0));
+    }
+
+    /// <summary>Apart from the shop, because the host disposes of what a factory returns.</summary>
+    private sealed class Subscriber(CapShop shop) : ICapSubscribe
+    {
+        [CapSubscribe("ask", Group = "shop")]
+        public Task<int> AnswerAsync(int id) => shop.Ccr.RunAsync(async _ =>
+        {
+            await shop.SellAsync("orders", id);
+            await shop.SellAsync("stock", id);
+            return id;
+        });
     }
 
     private sealed class Client(CapShop shop) : IConsumerClient

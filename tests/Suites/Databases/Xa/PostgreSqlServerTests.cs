@@ -86,8 +86,9 @@ public sealed class PostgreSqlServerTests(PostgreSqlFixture db)
         await using NpgsqlConnection poor = new(db.Cluster.ConnectionString("postgres", "Username=poor"));
         await poor.OpenAsync();
         Assert.Equal(BackendState.Hidden, await Dialect.StateOfBackendAsync(poor, one.ProcessID));
-        RegistrationFinding finding = Assert.Single(await Dialect.CheckAtRegistrationAsync(poor, 10));
-        Assert.Contains("GRANT pg_read_all_stats", finding.Sentence);
+        Assert.Single(
+            await Dialect.CheckAtRegistrationAsync(poor, 10),
+            finding => finding.Sentence.Contains("GRANT pg_read_all_stats", StringComparison.Ordinal));
         Assert.Equal(BranchVote.Ready, (await Dialect.PrepareAsync(one, name)).Vote);
         EndResult end = await Dialect.RollbackPreparedAsync(poor, name);
         Assert.Equal(BranchEnd.Unknown, end.End);

@@ -13,6 +13,7 @@ public sealed class PostgreSqlRightsTests(PostgreSqlFixture db)
     {
         await db.Cluster.ExecuteAsync(
             "CREATE ROLE \"No heir\" LOGIN NOINHERIT; GRANT pg_read_all_stats TO \"No heir\"");
+        await db.Cluster.ExecuteAsync("CREATE DATABASE heirless"); // other tests leave decisions in the shared one
         string advice = Assert.Single(await FindingsAsync()).Sentence;
         await db.Cluster.ExecuteAsync(advice.Split(": ")[^1]);
         Assert.Empty(await FindingsAsync());
@@ -20,7 +21,7 @@ public sealed class PostgreSqlRightsTests(PostgreSqlFixture db)
         async Task<IReadOnlyList<RegistrationFinding>> FindingsAsync()
         {
             await using NpgsqlConnection one = new(
-                db.Cluster.ConnectionString("postgres", "Username=No heir;Pooling=false"));
+                db.Cluster.ConnectionString("heirless", "Username=No heir;Pooling=false"));
             await one.OpenAsync();
             return await PostgreSqlDialect.Instance.CheckAtRegistrationAsync(one, 10);
         }

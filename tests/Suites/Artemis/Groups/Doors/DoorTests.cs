@@ -228,7 +228,7 @@ public sealed class DoorTests
             byte[] sent = RandomNumberGenerator.GetBytes(1_000);
             hash.AppendData(sent);
             await stream.WriteAsync(sent, CancellationToken.None);
-            await Task.Delay(10);
+            await Task.Delay(10, CancellationToken.None);
         }
 
         stream.Socket.Shutdown(SocketShutdown.Send);
