@@ -51,7 +51,7 @@ internal static partial class CSharpMembers
             : Block.Member;
     }
 
-    [GeneratedRegex(@"\b(class|struct|record|interface|enum|namespace)\b[^()=]*(\(|\w|>|\s|$)")]
+    [GeneratedRegex(@"\b(class|struct|record|union|interface|enum|namespace)\b[^()=]*(\(|\w|>|\s|$)")]
     private static partial Regex TypeHead();
 
     [GeneratedRegex(@"^[^(]*[^=!<>]=[^>=]")]

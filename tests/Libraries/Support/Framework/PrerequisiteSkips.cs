@@ -108,9 +108,9 @@ internal sealed partial class PrerequisiteSkips(IMessageSink runner, IEnumerable
         using CancellationTokenSource stop = new();
         foreach (IGrouping<string?, IXunitTestCase> tests in _byUnmetNeed.Where(tests => tests.Key is not null))
         {
+            // A collection may have other tests, and the XML report fails if it starts twice.
             _leftOut += XunitRunnerHelper.SkipTestCases(
-                bus, stop, [.. tests], tests.Key!,
-                sendTestCollectionMessages: true, sendTestClassMessages: true, sendTestMethodMessages: true).Total;
+                bus, stop, [.. tests], tests.Key!, sendTestClassMessages: true, sendTestMethodMessages: true).Total;
         }
     }
 
