@@ -136,6 +136,15 @@ internal struct SqlCursor
     /// <summary>Moves from a statement's first token to that of the next statement that is not empty.</summary>
     public void NextStatement()
     {
+        // Most texts are one statement. If nothing follows the next semicolon, the rest needs no scan.
+        ReadOnlySpan<char> rest = Script.Text.AsSpan(Token.Start);
+        int semicolon = rest.IndexOf(';');
+        if (semicolon < 0 || !rest[(semicolon + 1)..].ContainsAnyExcept(" \r\n"))
+        {
+            (Previous, Token) = (default, new(TokenKind.None, Script.Text.Length, Script.Text.Length));
+            return;
+        }
+
         this = Script.Scanner.SkipStatement(this);
         SkipSemicolons();
     }

@@ -25,6 +25,7 @@ internal sealed partial class PostgreSqlSettings
             return;
         }
 
+        bool mayCall = sql.MayHave("set_config") || sql.MayHave("current_setting");
         for (SqlCursor statement = sql.First; !statement.IsAtEndOfText; statement.NextStatement())
         {
             if (statement.Is("DO"))
@@ -37,7 +38,7 @@ internal sealed partial class PostgreSqlSettings
                 SettingChange change = PostgreSqlSyntax.TakeSet(ref value);
                 Add(change, new([], statement.Rest), words: [], ref effects);
             }
-            else if (!PostgreSqlSyntax.IsDefinition(statement))
+            else if (mayCall && !PostgreSqlSyntax.IsDefinition(statement))
             {
                 FindInQuery(statement, parameters, ref effects);
             }

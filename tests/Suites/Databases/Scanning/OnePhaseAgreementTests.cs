@@ -33,7 +33,7 @@ public sealed class OnePhaseAgreementTests
                 ["COMMIT", "END", "INSERT~INTO t VALUES (§)", "WITH ¤ AS (SELECT 1) INSERT INTO t SELECT 1"]);
             SqlScript sql = new(text, SqliteScanner.Instance);
             session.Execute("DELETE FROM t; BEGIN");
-            bool hasRun = Record.Exception(() => session.Execute(text)) is null;
+            bool hasRun = Record.Exception(() => RunAll(session, text)) is null;
             bool hasWritten = session.ExecuteScalar<int>("SELECT count(*) FROM t") > 0;
             bool hasEnded = Record.Exception(() => session.Execute("ROLLBACK")) is not null;
             if (hasRun)
@@ -71,5 +71,16 @@ public sealed class OnePhaseAgreementTests
         }
 
         agreement.AssertCovers(questions: 1);
+    }
+
+    /// <summary>ExecuteNonQuery would hide the error of a statement that follows a query.</summary>
+    private static void RunAll(SqliteConnection session, string sql)
+    {
+        using SqliteCommand command = new(sql, session);
+        using SqliteDataReader reader = command.ExecuteReader();
+        while (reader.NextResult())
+        {
+            // Each step executes the statements up to the next query.
+        }
     }
 }
