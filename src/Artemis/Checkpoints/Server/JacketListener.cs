@@ -194,7 +194,7 @@ internal sealed class JacketListener : IAsyncDisposable
                 _store.Forget();
                 if (isNew && _store.Restartable().Length == 0)
                 {
-                    _options.Folder.ForgetRun(); // an earlier one, whose clock was another one
+                    _options.Folder.ForgetRun(keepsInputs: true); // an earlier one, whose clock was another one
                 }
             }
             else

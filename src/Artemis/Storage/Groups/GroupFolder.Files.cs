@@ -9,13 +9,17 @@ public sealed partial class GroupFolder
     internal string Connections => In("connections");
 
     /// <summary>Deletes the records of a run that has ended. The files that it wrote remain the program's.</summary>
-    internal void ForgetRun()
+    /// <param name="keepsInputs">True if the next run's launcher may have recorded its input already.</param>
+    internal void ForgetRun(bool keepsInputs = false)
     {
         FinalOutsideList()?.Save(this);
         UndoLog.Clear();
-        if (Directory.Exists(Connections))
+        foreach (string record in Directory.Exists(Connections) ? NamedFiles.Inside(Connections) : [])
         {
-            NamedFiles.RemoveTree(Connections);
+            if (!keepsInputs || !record.StartsWith("carried-", StringComparison.Ordinal))
+            {
+                NamedFiles.Remove(Path.Combine(Connections, record));
+            }
         }
     }
 

@@ -41,6 +41,16 @@ public sealed class LostInputTests
     }
 
     [Fact]
+    public async Task Input_that_was_there_before_the_start_stops_a_restart()
+    {
+        await using Scripted script = await StartAsync($"{Pipe}; os.write(theirs, b'data')", 0, hasParent: false);
+        Assert.Equal("b'data'", await script.AskAsync("os.read(0, 9)"));
+        await script.Program.TakeAsync();
+
+        await AssertRefusedAsync(script, "standard input");
+    }
+
+    [Fact]
     public async Task Unread_input_stops_a_restart_although_its_writer_has_gone()
     {
         await using Scripted script = await StartAsync(Pipe, 0, hasParent: false);
