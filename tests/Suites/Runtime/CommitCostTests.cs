@@ -42,7 +42,7 @@ public sealed class CommitCostTests(Servers servers, ITestOutputHelper output) :
             await program.TurnAsync(clients: 1, seconds: 0, Count, limit.Way);
             _ = (counter.Take(), other.Take());
             List<Cost> turns = [];
-            while (turns.Count < 3)
+            while (turns.Count < 6)
             {
                 CommitTurn turn = await program.TurnAsync(clients: 1, seconds: 0, Count, limit.Way);
                 (int Trips, int Statements)[] sent = [counter.Take(), other.Take()];

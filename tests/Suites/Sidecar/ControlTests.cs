@@ -174,11 +174,15 @@ public sealed class ControlTests(Servers servers) : SidecarTest(servers)
     [Fact]
     public async Task The_probes_and_the_metrics_answer()
     {
-        using ProgramTransaction transaction = await ProgramTransaction.BeginAsync(Shop);
+        // The health of the shared sidecar shows the faults of the other tests.
+        await using SidecarProcess sidecar =
+            await SidecarProcess.StartAsync("healthy", Servers.Setting("orders"), Servers.Setting("stock"));
+        using ProgramTransaction transaction = await ProgramTransaction.BeginAsync(sidecar);
         await transaction.InsertAsync("orders", Id);
         await transaction.InsertAsync("stock", Id);
         await transaction.SendAsync("commit");
-        using HttpClient http = new(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new(Shop.HealthUrl) };
+        using HttpClient http = new(new SocketsHttpHandler { UseProxy = false });
+        http.BaseAddress = new(sidecar.HealthUrl);
 
         foreach (string path in (string[])["live", "ready", "health"])
         {
