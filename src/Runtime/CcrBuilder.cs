@@ -146,19 +146,25 @@ public sealed partial class CcrBuilder
     }
 
     /// <summary>
-    /// Declares that a retry may repeat the requests to a host, such as a search API that takes POST. Without this
-    /// call, work that has sent a request other than a read is not retried.
+    /// Declares that a retry may repeat the requests to a host or to a path, such as an API that takes its queries by
+    /// POST. Without this call, work that has sent a request other than a read is not retried.
     /// </summary>
-    /// <param name="host">A name or an IP address, such as "search.example.com". A port may follow it.</param>
-    /// <exception cref="ArgumentException">It is not a host, for example because it has a scheme or a path.</exception>
+    /// <param name="host">
+    /// A name or an IP address. A port and a path may follow it, as in "gateway.example.com:8443/rates". A path covers
+    /// the paths below it too.
+    /// </param>
+    /// <exception cref="ArgumentException">
+    /// It is not a host, for example because it has a scheme or a query.
+    /// </exception>
     public CcrBuilder AllowRepeatedRequests(string host)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(host);
-        RepeatableHosts.Add(!host.Contains('/', StringComparison.Ordinal)
-            && Uri.TryCreate($"host://{host}", UriKind.Absolute, out Uri? parsed)
+        RepeatableHosts.Add(!host.Contains("://", StringComparison.Ordinal) && host.IndexOfAny(['?', '#', '*']) < 0
+            && Uri.TryCreate($"host://{host}", UriKind.Absolute, out Uri? parsed) && parsed.Host.Length > 0
                 ? parsed
                 : throw new ArgumentException(
-                    $"'{host}' is not a host: write it like search.example.com, or search:9200.", nameof(host)));
+                    $"'{host}' is not a host: write it like rates.example.com, rates:8080, or api.example.com/rates.",
+                    nameof(host)));
         return this;
     }
 

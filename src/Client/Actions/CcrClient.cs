@@ -38,6 +38,8 @@ public sealed partial class CcrClient : IAsyncDisposable, ISessionEvents
     /// <summary>The identity of the manager at the last connection.</summary>
     public ManagerIdentity? Manager { get; private set; }
 
+    internal string Application => _options.Application ?? _options.Program;
+
     /// <summary>This node's certificates. Resource libraries use them to connect to other nodes.</summary>
     internal TlsFolder Tls => new NodeLayout(Path.GetDirectoryName(Path.GetFullPath(_managerSocket))!).Tls;
 

@@ -28,4 +28,7 @@ public sealed record CcrClientOptions
 
     /// <summary>The clock for timeouts and delays.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
+
+    /// <summary>The name from UseName or Ccr:Application, for messages. Null if there is none.</summary>
+    internal string? Application { get; init; }
 }

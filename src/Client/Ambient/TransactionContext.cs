@@ -15,6 +15,9 @@ internal closed partial class TransactionContext
 
     public abstract AtomicActionId Id { get; }
 
+    /// <summary>The name of the application in this process.</summary>
+    public abstract string Application { get; }
+
     /// <summary>The log for warnings about the application's code.</summary>
     public abstract LineLog Lines { get; }
 
@@ -47,6 +50,8 @@ internal closed partial class TransactionContext
         public override object Identity => action;
 
         public override AtomicActionId Id => action.Id;
+
+        public override string Application => action.Client.Application;
 
         public override LineLog Lines => action.Client.Lines;
 
@@ -104,6 +109,8 @@ internal closed partial class TransactionContext
         public override object Identity => branch;
 
         public override AtomicActionId Id => branch.Action;
+
+        public override string Application => $"{branch.ServerOptions.Name}";
 
         public override LineLog Lines => branch.ServerOptions.Warnings;
 

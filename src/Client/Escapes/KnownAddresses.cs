@@ -14,7 +14,7 @@ internal sealed class KnownAddresses : IAsyncDisposable
 
     /// <summary>The addresses count until this instance is disposed of.</summary>
     /// <param name="serviceOf">Finds the service of AddService for an address.</param>
-    /// <param name="repeatable">The hosts of AllowRepeatedRequests. A port of -1 stands for all ports.</param>
+    /// <param name="repeatable">The addresses of AllowRepeatedRequests. A port of -1 stands for all ports.</param>
     public KnownAddresses(Func<Uri, string?> serviceOf, IEnumerable<Uri> repeatable)
     {
         (_serviceOf, _repeatable) = (serviceOf, [.. repeatable]);
@@ -31,7 +31,8 @@ internal sealed class KnownAddresses : IAsyncDisposable
     /// <summary>True if a retry may repeat the requests to an address.</summary>
     public static bool IsRepeatable(Uri address) => s_live.SelectMany(one => one._repeatable).Any(host =>
         string.Equals(host.IdnHost, address.IdnHost, StringComparison.OrdinalIgnoreCase)
-        && (host.Port < 0 || host.Port == address.Port));
+        && (host.Port < 0 || host.Port == address.Port)
+        && $"{address.AbsolutePath}/".StartsWith($"{host.AbsolutePath.TrimEnd('/')}/", StringComparison.Ordinal));
 
     public ValueTask DisposeAsync()
     {

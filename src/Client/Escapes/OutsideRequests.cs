@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Transactions;
 using Ccr.Client.Ambient;
+using Ccr.Client.Escapes;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Client;
@@ -84,16 +85,16 @@ internal sealed class OutsideRequests : IObserver<DiagnosticListener>, IObserver
         {
             EscapedWrites.Check(IsInTransaction ? throw WouldNotJoin(request, service) : service);
         }
-        else if (!KnownAddresses.IsRepeatable(address))
+        else if (!KnownAddresses.IsRepeatable(address) && !AskingRequests.OnlyAsks(request.Method, address))
         {
-            string text =
-                $"The work has sent a {request.Method} request to {DestinationOf(address)}, which a rollback cannot "
-                + "undo. Send it from AfterCommit or the outbox. If it may be repeated, send it in a TransactionScope "
-                + $"with Suppress, or call AllowRepeatedRequests(\"{address.IdnHost}\") in AddCcr.";
-            (EscapedWrites.AreWatched ? EscapedWrites.Unentered : null)?.Context.Effect.Note(text);
+            if (EscapedWrites.AreWatched && EscapedWrites.Unentered is { } unentered)
+            {
+                Note(unentered.Context, request.Method, address);
+            }
+
             foreach (TransactionContext repeating in TransactionContext.FindRepeating())
             {
-                repeating.Effect.Note(text);
+                Note(repeating, request.Method, address);
             }
         }
     }
@@ -107,6 +108,12 @@ internal sealed class OutsideRequests : IObserver<DiagnosticListener>, IObserver
     public void OnError(Exception error)
     {
     }
+
+    private static void Note(TransactionContext transaction, HttpMethod method, Uri address) => transaction.Effect.Note(
+        $"The application {transaction.Application} has sent a {method} request to {DestinationOf(address)}, which a "
+        + "rollback cannot undo. Send it from AfterCommit or the outbox. If it may be repeated, send it in a "
+        + $"TransactionScope with Suppress, or call AllowRepeatedRequests(\"{address.IdnHost}\") in that "
+        + "application's AddCcr. A path may follow the host.");
 
     private static InvalidOperationException WouldNotJoin(HttpRequestMessage request, string service) => new(
         $"This {request.Method} request to the service {service} was not sent, because its client does not carry the "

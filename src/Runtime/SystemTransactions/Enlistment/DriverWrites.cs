@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Ccr.Client;
 using Ccr.Client.Ambient;
+using Ccr.Client.Escapes;
 using Ccr.Databases.Contracts.Scanning;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
@@ -28,6 +29,13 @@ internal static class DriverWrites
         ShouldListenTo = static source => source is { Name: Npgsql or MySqlConnector, Version.Length: > 0 },
         Sample = static (ref options) =>
         {
+            if (AskingRequests.IsOpening(options.Source, options.Name))
+            {
+                // The span tells OutsideRequests that a request comes from the driver's provider of passwords.
+                bool isWatched = TransactionContext.Locate().FindOpen() is not null;
+                return isWatched ? ActivitySamplingResult.PropagationData : ActivitySamplingResult.None;
+            }
+
             if (Watched(options.Source, options.Name) is null)
             {
                 return ActivitySamplingResult.None;
@@ -55,7 +63,7 @@ internal static class DriverWrites
     private static TransactionContext? Watched(ActivitySource driver, string name)
     {
         if (DriverSpans.IsOwnCommand
-            || (driver.Name == Npgsql ? name.StartsWith("CONNECT ", StringComparison.Ordinal) : name != "Execute"))
+            || (driver.Name == Npgsql ? AskingRequests.IsOpening(driver, name) : name != "Execute"))
         {
             return null;
         }

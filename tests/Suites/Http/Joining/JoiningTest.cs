@@ -133,7 +133,7 @@ public abstract class JoiningTest(World world, ITestOutputHelper output)
         builder.Services.AddSingleton(words).AddSingleton<IServiceMethodProvider<GrpcService>>(words);
         builder.Services.AddGrpc().AddCcrInterceptor();
         builder.Services.AddCcr(ccr => ccr.AddInbox("own").AddOutbox("own", _sender)
-            .AllowRepeatedRequests(RepeatableHost));
+            .AllowRepeatedRequests(RepeatableHost).AllowRepeatedRequests("pay.test/rates"));
     }
 
     /// <summary>A late task of a handler outlives its RunAsync, but not its request.</summary>

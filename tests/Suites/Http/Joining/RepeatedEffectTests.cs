@@ -96,12 +96,31 @@ public sealed class RepeatedEffectTests(World world, ITestOutputHelper output) :
             await SendAsync(HttpMethod.Post, "pay.test/otlp/v1/traces");
             await SendAsync(HttpMethod.Post, "pay.test/opentelemetry.proto.collector.logs.v1.LogsService/Export");
             await SendAsync(HttpMethod.Post, $"{RepeatableHost}:9200");
+            foreach (string path in (string[])[
+                "token", "tenant/oauth2/v2.0/token", "connect/introspect", "items/_search?n=1", "rates", "rates/eur"])
+            {
+                await SendAsync(HttpMethod.Post, $"pay.test/{path}");
+            }
+
             await Ways.InScopeAsync(TransactionScopeOption.Suppress, () => SendAsync(HttpMethod.Post));
             using (CcrAmbient.EnterNothing())
             {
                 await SendAsync(HttpMethod.Post);
             }
         }
+    }
+
+    [Fact]
+    public async Task A_payment_beside_the_paths_that_only_ask_stops_the_retry_and_names_its_application()
+    {
+        await StartApiAsync();
+        foreach (string path in (string[])["payments/token", "rates-paid", "rates/../charges", "charges?to=/_search"])
+        {
+            await SendsOnceAsync(Ccr, () => ThenConflictAsync(() => SendAsync(HttpMethod.Post, $"pay.test/{path}")));
+        }
+
+        await SendsOnceAsync(Ccr, () => ThenConflictAsync(() => SendAsync(HttpMethod.Delete, "pay.test/token")));
+        await SendsOnceAsync(Caller, () => ThenConflictAsync(() => PostAsync(() => SendAsync(HttpMethod.Post))));
     }
 
     [Fact]
@@ -132,7 +151,7 @@ public sealed class RepeatedEffectTests(World world, ITestOutputHelper output) :
             await Assert.ThrowsAsync<CcrRefusedException>(() => root.RunAsync(_ => work(), RetriesAll));
 
         Assert.Equal((1, RefusalCode.EffectOutside, false), (_received, error.Refusal.Code, error.IsTransient));
-        Assert.Contains("request to http://pay.test,", error.Message);
+        Assert.Matches("The application middle has sent a [A-Z]+ request to http://pay.test,", error.Message);
         Assert.Contains("AllowRepeatedRequests(\"pay.test\")", error.Message);
         Assert.DoesNotContain("secret", error.Message);
     }

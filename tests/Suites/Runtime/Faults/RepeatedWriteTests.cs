@@ -2,6 +2,7 @@ using System.Data.Common;
 using System.Diagnostics;
 using System.Transactions;
 using Ccr.Client;
+using Ccr.Client.Escapes;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
 using Microsoft.EntityFrameworkCore;
@@ -106,7 +107,8 @@ public sealed class RepeatedWriteTests(Servers servers, ITestOutputHelper output
         using ActivityListener counter = new()
         {
             ShouldListenTo = source => source is { Name: "Npgsql", Version.Length: > 0 },
-            ActivityStarted = _ => spans += RunAttempt.Current is null ? 0 : 1,
+            ActivityStarted = span => spans +=
+                RunAttempt.Current is null || AskingRequests.IsOpening(span.Source, span.OperationName) ? 0 : 1,
         };
         ActivitySource.AddActivityListener(counter);
 
