@@ -47,7 +47,7 @@ public sealed partial class CcrRuntime
     private async Task<SavepointRun> NewSavepointAsync()
     {
         WorkPlace place = TransactionContext.Locate();
-        Transaction? scope = place.Scope; // null in a handler's RunAsync, which checks drivers itself
+        Transaction? scope = place.Scope;
         TransactionContext transaction = scope is null || place is WorkPlace.InRequest
             ? place.Join()!
             : (await Transactions.ActionAsync(scope).ConfigureAwait(false)).Context;
@@ -59,8 +59,12 @@ public sealed partial class CcrRuntime
         }
 
         UnitOfWork unit = UnitOfWork.Current ?? throw new TransactionAbortedException(ErrorMessages.Over);
+
+        // RunAsync commits beside a driver's connection only if that has only read, or in assisted mode.
+        bool checksDrivers = RunMembers.At(place) is not null;
         return new(
             new Savepoint(transaction.Id, unit), transaction,
-            () => scope is not null && EnlistedDrivers.Count(scope) is { All: > 0 });
+            () => scope is not null && EnlistedDrivers.Count(scope) is { All: > 0 }
+                && (!checksDrivers || scope.TransactionInformation.DistributedIdentifier != Guid.Empty));
     }
 }

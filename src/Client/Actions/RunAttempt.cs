@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using System.Transactions;
+using Ccr.Client.Ambient;
 
 namespace Ccr.Client;
 
@@ -28,6 +30,8 @@ internal sealed class RunAttempt(RunAttempt? previous)
 
     public bool HasEnded { get; set; }
 
+    public RunMembers Members { get; } = new();
+
     /// <summary>The error for which the attempt was rolled back.</summary>
     public Exception? Failure { get; set; }
 
@@ -48,9 +52,19 @@ internal sealed class RunAttempt(RunAttempt? previous)
     /// <summary>True if a context has begun to track an entity in this attempt, or in an earlier one.</summary>
     public bool HasTracked => _tracked is not null || previous?.HasTracked == true;
 
+    /// <summary>The members of the running code's attempt, if a scope has that attempt's transaction.</summary>
+    public static RunMembers? MembersOf(Transaction scope) =>
+        Ambient.Value is { } attempt && attempt._fence!.IsOf(scope) ? attempt.Members : null;
+
+    /// <summary>Leaves every attempt, for the rest of the calling asynchronous method.</summary>
+    public static void Leave() => Ambient.Value = null;
+
     /// <summary>Records that a context has begun to track an entity.</summary>
     public void Track(object entity) => LazyInitializer
         .EnsureInitialized(ref _tracked, static () => new(1, 4, ReferenceEqualityComparer.Instance))[entity] = null;
+
+    /// <summary>Takes back <see cref="Track"/> for an entity that has been restored.</summary>
+    public void Untrack(object entity) => _tracked?.TryRemove(entity, out _);
 
     /// <summary>The latest attempt in which a context has begun to track this entity, or null.</summary>
     public RunAttempt? LastToTrack(object entity) =>
@@ -63,6 +77,7 @@ internal sealed class RunAttempt(RunAttempt? previous)
     {
         (Ambient.Value, _fence) = (this, fence);
         fence.BeginWork();
+        Members.Open();
     }
 
     /// <summary>The error for state that a retry must not use.</summary>

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Transactions;
+using Ccr.Client.Ambient;
 using DataIsolation = System.Data.IsolationLevel;
 
 namespace Ccr.Client;
@@ -8,7 +9,9 @@ namespace Ccr.Client;
 /// <param name="transaction">The transaction of the outermost RunAsync.</param>
 /// <param name="level">The isolation level that the outermost RunAsync has asked for.</param>
 /// <param name="runs">The inner calls of RunAsync.</param>
-internal sealed class HandlerScope(Transaction transaction, DataIsolation level, JoinedRuns runs) : IDisposable
+/// <param name="members">The members of the outermost RunAsync.</param>
+internal sealed class HandlerScope(Transaction transaction, DataIsolation level, JoinedRuns runs, RunMembers members)
+    : IDisposable
 {
     private readonly TransactionScope _scope = CurrentScope.BeginOutliving(transaction);
     private readonly object? _key = CurrentScope.Key;
@@ -17,6 +20,8 @@ internal sealed class HandlerScope(Transaction transaction, DataIsolation level,
     public DataIsolation Level => level;
 
     public JoinedRuns Runs => runs;
+
+    public RunMembers Members => members;
 
     public bool HasEnded => _hasEnded;
 
@@ -50,7 +55,7 @@ internal sealed class HandlerScope(Transaction transaction, DataIsolation level,
     public bool Has(Transaction other) => transaction.Equals(other);
 
     /// <summary>Creates the scope of an inner RunAsync, which may outlive the scope that it was started in.</summary>
-    public HandlerScope BeginInner() => new(transaction, level, runs);
+    public HandlerScope BeginInner() => new(transaction, level, runs, members);
 
     /// <summary>Ends the scope. The caller commits the transaction, or rolls it back.</summary>
     public void Dispose()

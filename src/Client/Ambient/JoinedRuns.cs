@@ -17,6 +17,8 @@ internal sealed class JoinedRuns
     private readonly List<Delegate> _running = [];
     private TaskCompletionSource? _end;
 
+    public bool AreRunning => _running.Count > 0;
+
     /// <summary>The instance in a field. Most transactions have no inner RunAsync, and so never create one.</summary>
     public static JoinedRuns In(ref JoinedRuns? runs) =>
         LazyInitializer.EnsureInitialized(ref runs, static () => new());

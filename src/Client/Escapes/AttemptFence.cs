@@ -51,6 +51,8 @@ internal sealed class AttemptFence(
     /// <summary>The inner calls of RunAsync.</summary>
     public JoinedRuns Runs => JoinedRuns.In(ref _runs);
 
+    public bool HasRunningCalls => _runs is { AreRunning: true };
+
     /// <summary>A task asks this fence only after the work of the branch has ended.</summary>
     public static AttemptFence OfBranch(TimeProvider time, LineLog log) =>
         new(null, null, time, log) { _stage = Stage.Committing };

@@ -1,9 +1,11 @@
 using System.Collections.Concurrent;
 using System.Data.Common;
 using System.Runtime.CompilerServices;
+using Ccr.EntityFrameworkCore.Runs;
 using Ccr.Resources.Xa;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 using Microsoft.EntityFrameworkCore.Infrastructure;
+using Microsoft.EntityFrameworkCore.Migrations;
 using Microsoft.EntityFrameworkCore.Storage;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -66,7 +68,9 @@ internal sealed class CcrOptionsExtension(XaDatabase database) : IDbContextOptio
     /// </summary>
     public void ApplyServices(IServiceCollection services)
     {
-        RetryTracker.AddTo(services);
+        ContextTracker.AddTo(services);
+        services.AddScoped<ContextRuns>();
+        services.Insert(0, ServiceDescriptor.Scoped<IResettableService>(RunsOf)); // while the context can be used
         BranchAwareConnection.AddTo(services);
         services.AddScoped<ContextConnection>();
         services.AddScoped<IResettableService>(static context => context.GetRequiredService<ContextConnection>());
@@ -76,7 +80,10 @@ internal sealed class CcrOptionsExtension(XaDatabase database) : IDbContextOptio
         Wrap<IRelationalDatabaseCreator>(
             services, static (context, creator) => new DriverDatabaseCreator(context, creator, Of(context)));
         Wrap<IExecutionStrategyFactory>(services, static (context, factory) =>
-            new RetryingStrategy.Factory(factory, context.GetRequiredService<IDbContextOptions>()));
+            new RetryingStrategy.Factory(factory, context.GetRequiredService<IDbContextOptions>(), RunsOf(context)));
+        Wrap<IExecutionStrategy>(services, static (context, own) => RetryingStrategy.WrapIfOwn(own, RunsOf(context)));
+        Wrap<IDbContextLogger>(services, static (context, logger) => new DisposalListener(logger, RunsOf(context)));
+        Wrap<IMigrator>(services, static (context, migrator) => MigratorOutsideRun.Around(migrator, RunsOf(context)));
     }
 
     /// <inheritdoc/>
@@ -100,6 +107,8 @@ internal sealed class CcrOptionsExtension(XaDatabase database) : IDbContextOptio
 
     private static CcrOptionsExtension Of(IServiceProvider context) =>
         context.GetRequiredService<IDbContextOptions>().FindExtension<CcrOptionsExtension>()!;
+
+    private static ContextRuns RunsOf(IServiceProvider context) => context.GetRequiredService<ContextRuns>();
 
     private static void Wrap<T>(IServiceCollection services, Func<IServiceProvider, T, T> wrap)
         where T : class

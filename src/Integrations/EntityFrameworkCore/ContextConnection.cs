@@ -2,6 +2,7 @@ using System.Data;
 using System.Data.Common;
 using Ccr.Client;
 using Ccr.Client.Ambient;
+using Ccr.EntityFrameworkCore.Runs;
 using Ccr.Resources.Xa;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 using Microsoft.EntityFrameworkCore.Infrastructure;
@@ -42,6 +43,7 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
     public IRelationalConnection Attach(IRelationalConnection connection)
     {
         _connection = connection;
+        BranchAwareConnection.Attach(connection, context.GetRequiredService<ContextRuns>());
         if (_ccr.IsFirst(nameof(EfCorePrivateApi)))
         {
             LineLog log = new(context.GetRequiredService<ILoggerFactory>().CreateLogger("Ccr.EntityFrameworkCore"));
@@ -67,7 +69,7 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
             return connection;
         }
 
-        ProviderDataSource.Check(_provider, source);
+        ProviderDataSource.Check(_provider, source, context);
         if (_ccr.ReplacesAnother && !HasLaterChoice)
         {
             throw new InvalidOperationException(
@@ -185,6 +187,7 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
     private JoiningConnection Create()
     {
         _joining = JoiningConnection.ForContext(_laterSource as JoiningDataSource ?? Home, OnUnmanagedOpen, IsKeptOpen);
+        _joining.Context = context.GetRequiredService<ContextRuns>();
         _joining.OtherUser = _withOtherUser;
         _joining.Initialize = Home.Database.Outcomes is null ? null : EfCorePrivateApi.InitializerOf(_connection!);
         return _joining;

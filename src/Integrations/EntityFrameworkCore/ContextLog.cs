@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Ccr.EntityFrameworkCore;
 
-/// <summary>Warnings about a context's choice of database. Each is logged once for a database.</summary>
+/// <summary>The events about a context. Each warning is logged once for a database.</summary>
 internal static partial class ContextLog
 {
     /// <summary>A context was pointed at a database that is not Ccr's, and works in a scope.</summary>
@@ -23,4 +23,9 @@ internal static partial class ContextLog
         + "driver's connection, which the context uses only outside transactions. Use DbConnection, or the argument "
         + "'configure' of the database in AddCcr.")]
     public static partial void InterceptorCasts(ILogger logger, string context);
+
+    /// <summary>A transaction interceptor has thrown after the end of <c>RunAsync</c>.</summary>
+    /// <remarks>Read its exception. Do not repeat the transaction: its outcome has not changed.</remarks>
+    [LoggerMessage(1632, LogLevel.Error, "An interceptor of {Context} has failed after the end of its transaction.")]
+    public static partial void InterceptorFailed(ILogger logger, Exception error, string context);
 }

@@ -1,27 +1,28 @@
 using System.Data.Common;
 using System.Reflection;
 using System.Runtime.CompilerServices;
-using System.Runtime.ExceptionServices;
 using Ccr.Client;
+using Ccr.EntityFrameworkCore.PrivateApi;
 using Ccr.Resources.Xa;
 using Microsoft.EntityFrameworkCore.Infrastructure;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Ccr.EntityFrameworkCore;
 
 /// <summary>
-/// Validates the callback of Npgsql's ConfigureDataSource, which cannot apply to Ccr's data source, because that is
-/// already built. The callback runs on a throwaway builder. It is rejected if its settings would make statements reach
-/// other tables or rows.
+/// Validates what a context configures for Npgsql's data source: ConfigureDataSource, plugins and enums. None of that
+/// can apply to Ccr's data source, because that is already built. So each runs on a throwaway builder, and is rejected
+/// unless Ccr's data source has it too.
 /// </summary>
 internal static class ProviderDataSource
 {
-    private static readonly ConditionalWeakTable<Delegate, JoiningDataSource> Accepted = [];
+    private static readonly ConditionalWeakTable<object, JoiningDataSource> Accepted = [];
 
     /// <summary>True if the given data source has an initializer that Ccr's, which replaces it, lacks.</summary>
     public static bool LosesInitializer(DbDataSource? given, JoiningDataSource source) => given is not null
         && DriverInternals.HasInitializer(given) && !DriverInternals.HasInitializer(source.Database.Source);
 
-    public static void Check(RelationalOptionsExtension provider, JoiningDataSource source)
+    public static void Check(RelationalOptionsExtension provider, JoiningDataSource source, IServiceProvider context)
     {
         if (LosesInitializer(ContextConnection.SourceIn(provider), source))
         {
@@ -31,34 +32,80 @@ internal static class ProviderDataSource
                 + "AddPostgreSql.");
         }
 
-        if (EfCoreNames.ConfigureSource.ValueOf(provider) is not Delegate configure
-            || (Accepted.TryGetValue(configure, out JoiningDataSource? known) && known == source))
+        if (EfCoreNames.Enums.ValueOf(provider) is not IEnumerable<object> enums)
+        {
+            return; // another provider
+        }
+
+        DbDataSource own = source.Database.Source;
+        if (ContextConnection.SourceIn(provider) is { } given && given.GetType().Assembly == own.GetType().Assembly)
+        {
+            ThrowIfMissing(
+                SourceFeatures.Of(given).Where(SourceFeatures.IsAboutTypes), source, "The provider's data source",
+                "/* the same calls */");
+        }
+
+        foreach (Type type in enums.Select(static one => (Type)EfCoreNames.EnumType.ValueOf(one)!))
+        {
+            ThrowIfMissing(
+                SourceFeatures.Maps(own, type) ? [] : [$"the enum {type.Name}"], source, "MapEnum in UseNpgsql",
+                $"MapEnum<{type.Name}>(/* the same arguments */)");
+        }
+
+        Type plugins = EfCoreNames.Plugin.TypeIn(provider.GetType().Assembly)!;
+        foreach (object plugin in context.GetServices(plugins).OfType<object>())
+        {
+            string name = plugin.GetType().Name.Split("DataSourceConfigurationPlugin")[0];
+            CheckCallback(plugin, EfCoreNames.Plugin.MethodIn(plugins)!, source, $"The plugin {name}", $"Use{name}()");
+        }
+
+        if (EfCoreNames.ConfigureSource.ValueOf(provider) is Delegate configure)
+        {
+            MethodInfo invoke = configure.GetType().GetMethod(nameof(Action.Invoke))!;
+            CheckCallback(configure, invoke, source, "ConfigureDataSource", "/* the same calls */");
+        }
+    }
+
+    /// <param name="callback">A delegate or a plugin.</param>
+    /// <param name="configure">Its method that takes the builder.</param>
+    /// <param name="source">Ccr's data source.</param>
+    /// <param name="subject">What the program has written.</param>
+    /// <param name="call">What it has to call on the builder of Ccr's data source.</param>
+    private static void CheckCallback(
+        object callback, MethodInfo configure, JoiningDataSource source, string subject, string call)
+    {
+        if (Accepted.TryGetValue(callback, out JoiningDataSource? known) && known == source)
         {
             return;
         }
 
-        Type kind = configure.GetType().GenericTypeArguments[0];
+        Type kind = configure.GetParameters()[0].ParameterType;
         NpgsqlNames.Initializers.Require(kind.Assembly);
-        object builder = ((ConstructorInfo)NpgsqlNames.NewBuilder.In(kind)!).Invoke([source.FullString]);
-        try
-        {
-            configure.DynamicInvoke(builder);
-        }
-        catch (TargetInvocationException e)
-        {
-            ExceptionDispatchInfo.Throw(e.InnerException!);
-        }
-
-        if (source.Find((string?)NpgsqlNames.BuilderString.ValueOf(builder)) != source
-            || (NpgsqlNames.BuilderInitializer.ValueOf(NpgsqlNames.InnerBuilder.ValueOf(builder)) is not null
-                && !DriverInternals.HasInitializer(source.Database.Source)))
+        ConstructorInfo create = (ConstructorInfo)NpgsqlNames.NewBuilder.In(kind)!;
+        object plain = create.Invoke([source.FullString]), builder = create.Invoke([source.FullString]);
+        MethodInvoker.Create(configure).Invoke(callback, builder);
+        if (!Equals(NpgsqlNames.BuilderString.ValueOf(builder), NpgsqlNames.BuilderString.ValueOf(plain)))
         {
             throw new InvalidOperationException(
-                "ConfigureDataSource changes the server, database, user or session settings, but UseCcr takes its "
-                + $"connections from the data source of {source.Database.Name}. Move that code to the argument "
-                + "'configure' of AddPostgreSql, or put the settings into the connection string that Ccr is given.");
+                $"{subject} changes the connection string, but UseCcr takes its connections from the data source of "
+                + $"{source.Database.Name}. Put those settings into the connection string of AddPostgreSql.");
         }
 
-        Accepted.AddOrUpdate(configure, source);
+        ThrowIfMissing(
+            SourceFeatures.OfBuilder(builder).Except(SourceFeatures.OfBuilder(plain)), source, subject, call);
+        Accepted.AddOrUpdate(callback, source);
+    }
+
+    private static void ThrowIfMissing(
+        IEnumerable<string> wanted, JoiningDataSource source, string subject, string call)
+    {
+        string[] missing = [.. wanted.Where(one => !SourceFeatures.Of(source.Database.Source).Contains(one))];
+        if (missing.Length > 0)
+        {
+            throw new InvalidOperationException(
+                $"{subject} would have no effect, because UseCcr takes its connections from Ccr's data source. That "
+                + $"source lacks {string.Join(", ", missing)}. In AddCcr, write "
+                + $"AddPostgreSql(\"{source.Database.Name}\", configure: source => source.{call}).");
+        }
     }
 }

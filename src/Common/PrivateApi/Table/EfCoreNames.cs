@@ -29,6 +29,7 @@ internal static class EfCoreNames
     public static readonly NamedMember
         Context = Saves.Property($"{Events}.DbContextEventData, {Core}", "Context"),
         ContextId = Saves.Property($"{Core}.DbContext, {Core}", "ContextId"),
+        SavedCount = Saves.Property($"{Events}.SaveChangesCompletedEventData, {Core}", "EntitiesSavedCount", "Int32"),
         TrackedEntry = Saves.Property($"{Events}.EntityEntryEventData, {Core}", "EntityEntry"),
         Tracker = Saves.Property($"{Core}.DbContext, {Core}", "ChangeTracker"),
         Entries = Saves.Method($"{Core}.ChangeTracking.ChangeTracker, {Core}", "Entries", ""),
@@ -74,16 +75,19 @@ internal static class EfCoreNames
     public static readonly NamedMember
         StrategyFields = Retries.Field(Strategy, "*"),
         ShouldRetryOn = Retries.Method(Strategy, "ShouldRetryOn", "Exception"),
-        RetriesOnFailure = Retries.Property(Strategy, "RetriesOnFailure", "Boolean"),
         OnFirstExecution = Retries.Method(Strategy, "OnFirstExecution", "");
 
-    public static readonly LibraryUse Handlers = Rows.Convenience(
-        "Hides the scope of a handler's RunAsync from a context with UseCcr.",
-        "Database.BeginTransaction fails there, as in any other RunAsync.");
+    public static readonly LibraryUse Runs = Rows.Convenience(
+        "Gives a context in RunAsync a transaction in place of the scope.", "It behaves as in a TransactionScope.");
 
-    public static readonly NamedMember AmbientTransaction = Handlers.Property(
-        "Microsoft.EntityFrameworkCore.Storage.RelationalConnection, Microsoft.EntityFrameworkCore.Relational",
-        "CurrentAmbientTransaction", "Transaction");
+    public static readonly NamedMember
+        AmbientTransaction = Runs.Property(Connection, "CurrentAmbientTransaction", "Transaction"),
+        CreatedConnection = Runs.Field(Connection, "_connection", "DbConnection");
+
+    public static readonly LibraryUse Returns = Rows.Convenience(
+        "Lets an interceptor use a context that returns to its pool in RunAsync.", "That use fails the work.");
+
+    public static readonly NamedMember IsDisposed = Returns.Field($"{Core}.DbContext, {Core}", "_disposed", "Boolean");
 
     public static readonly LibraryUse Functions = Rows.Convenience(
         "Defines the provider's functions on a connection, and turns its warning about that connection off.",
@@ -95,12 +99,16 @@ internal static class EfCoreNames
         ConnectionWarning = Functions.Field($"{Events}.SqliteEventId, {Sqlite}", "UnexpectedConnectionTypeWarning");
 
     public static readonly LibraryUse NpgsqlSources = Rows.Guarantee(
-        "Sees that a context was given another data source.", "UseCcr is rejected.");
+        "Sees that a context was given another data source, or options for one.", "UseCcr is rejected.");
 
     public static readonly NamedMember
         OptionsSource = NpgsqlSources.Property(NpgsqlOptions, "DataSource"),
         ConnectionSource = NpgsqlSources.Property(NpgsqlConnection, "DbDataSource"),
-        ConfigureSource = NpgsqlSources.Property(NpgsqlOptions, "DataSourceBuilderAction", "Action`1");
+        ConfigureSource = NpgsqlSources.Property(NpgsqlOptions, "DataSourceBuilderAction", "Action`1"),
+        Enums = NpgsqlSources.Property(NpgsqlOptions, "EnumDefinitions"),
+        EnumType = NpgsqlSources.Property($"{Npgsql}.Infrastructure.Internal.EnumDefinition, {Npgsql}", "ClrType"),
+        Plugin = NpgsqlSources.Method(
+            $"{Npgsql}.Infrastructure.INpgsqlDataSourceConfigurationPlugin, {Npgsql}", "Configure");
 
     public static readonly LibraryUse MicrotingSources = Rows.Guarantee(
         "Sees that a context was given another data source.", "UseCcr is rejected.");

@@ -39,7 +39,7 @@ internal static class MySqlNames
         Tracing = Copies.Field(Source, "<TracingOptions>k__BackingField");
 
     public static readonly LibraryUse Readers = Rows.Guarantee(
-        "Asks whether a connection that has enlisted in a handler's RunAsync has written.",
+        "Asks whether a connection that has enlisted in RunAsync has written.",
         "Such a connection fails the transaction, even if it only reads.");
 
     public static readonly NamedMember EnlistedConnection = Readers.Property(

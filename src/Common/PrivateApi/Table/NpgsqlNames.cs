@@ -16,6 +16,9 @@ internal static class NpgsqlNames
     private const string Source = "Npgsql.NpgsqlDataSource, Npgsql", Builder = "Npgsql.NpgsqlDataSourceBuilder, Npgsql";
     private const string SourceOptions = "Npgsql.NpgsqlDataSourceConfiguration, Npgsql";
     private const string Keywords = "Npgsql.NpgsqlConnectionStringBuilder, Npgsql";
+    private const string JsonResolver =
+        "Npgsql.Internal.ResolverFactories.JsonTypeInfoResolverFactory+Resolver, Npgsql";
+
     private const string Reporter = "Npgsql.MetricsReporter, Npgsql";
 
     public static readonly List<LibraryUse> Rows = [];
@@ -71,7 +74,7 @@ internal static class NpgsqlNames
         ConnectorOwner = Assisted.Property(Session, "Connection");
 
     public static readonly LibraryUse Handlers = Rows.Guarantee(
-        "Asks whether a connection that has enlisted in a handler's RunAsync has written.",
+        "Asks whether a connection that has enlisted in RunAsync has written.",
         "Such a connection fails the transaction, even if it only reads.", EnlistedConnector);
 
     public static readonly NamedMember CreateCommand = Handlers.Method(Session, "CreateCommand", "String");
@@ -210,9 +213,23 @@ internal static class NpgsqlNames
     public static readonly NamedMember
         Initializer = Initializers.Property(Source, "ConnectionInitializer"),
         InnerBuilder = Initializers.Field(Builder, "_internalBuilder", "NpgsqlSlimDataSourceBuilder"),
-        BuilderInitializer = Initializers.Field("Npgsql.NpgsqlSlimDataSourceBuilder, Npgsql", "_connectionInitializer"),
         NewBuilder = Initializers.Constructor(Builder, "String"),
         BuilderString = Initializers.Property(Builder, "ConnectionString", "String");
+
+    public static readonly LibraryUse Features = Rows.Guarantee(
+        "Compares what a DbContext configures with Ccr's data source.",
+        "ConfigureDataSource, MapEnum and the plugins of EF Core are rejected.",
+        Configuration, InnerBuilder, NewBuilder);
+
+    public static readonly NamedMember
+        BuilderKeywords = Features.Property(Builder, "ConnectionStringBuilder", "NpgsqlConnectionStringBuilder"),
+        Prepare = Features.Method("Npgsql.NpgsqlSlimDataSourceBuilder, Npgsql", "PrepareConfiguration", ""),
+        AllSettings = Features.Property(SourceOptions, "*"),
+        Resolvers = Features.Property(SourceOptions, "ResolverChain"),
+        JsonOptions = Features.Field(JsonResolver, "_serializerOptions"),
+        DefaultJsonOptions = Features.Field(JsonResolver, "DefaultSerializerOptions"),
+        UserMappings = Features.Field("Npgsql.TypeMapping.UserTypeMapper+Resolver, Npgsql", "_userTypeMappings"),
+        MappedType = Features.Property("Npgsql.TypeMapping.UserTypeMapping, Npgsql", "ClrType", "Type");
 
     public static readonly LibraryUse Copies = Rows.Guarantee(
         "Copies a data source that the application has built.",

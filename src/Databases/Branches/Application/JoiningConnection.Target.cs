@@ -1,5 +1,6 @@
 using System.Data.Common;
 using Ccr.Client.Settings;
+using Ccr.Databases.Branches.Application;
 
 namespace Ccr.Resources.Xa;
 
@@ -21,6 +22,11 @@ internal partial class JoiningConnection
     /// The pool that the connection uses outside a transaction, or null if it uses a pool of the driver.
     /// </summary>
     public DbDataSource? Pool => _otherString is null ? _database.Source : null;
+
+    public bool IsUnmanaged => _isUnmanaged;
+
+    /// <summary>The DbContext that has this connection from UseCcr, or null.</summary>
+    public IConnectionContext? Context { get; set; }
 
     /// <summary>Is called with each of the driver's connections before it is used, perhaps repeatedly.</summary>
     public Action<DbConnection>? Initialize { get; set; }
@@ -54,6 +60,28 @@ internal partial class JoiningConnection
         DbConnection connection = _home!.Driver.CreateConnection()!;
         connection.ConnectionString = _otherString;
         return connection;
+    }
+
+    /// <summary>
+    /// Closes the connection if the context's interceptors fail, so that no statement runs without them.
+    /// </summary>
+    private async ValueTask<bool> TellContextAsync(bool blocks, CancellationToken cancellation)
+    {
+        if (_joined is null || Context is null)
+        {
+            return false;
+        }
+
+        try
+        {
+            await Context.JoinedAsync(blocks, cancellation).ConfigureAwait(false);
+            return true;
+        }
+        catch
+        {
+            CloseSession();
+            throw;
+        }
     }
 
     private bool IsOtherUser(string? text) => text is not null && text == OtherUser;

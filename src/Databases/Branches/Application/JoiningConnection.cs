@@ -29,7 +29,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
     private bool _isReportedOpen;
 
     [SuppressMessage("Usage", "CA1816", Justification = "The drivers do the same for their own connections.")]
-    private JoiningConnection(XaDatabase database, DbConnection alone, string? shownString)
+    protected JoiningConnection(XaDatabase database, DbConnection alone, string? shownString)
     {
         GC.SuppressFinalize(this);
         _database = database;
@@ -98,16 +98,35 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
     {
         DbConnection alone = database.Source.CreateConnection();
         return NpgsqlNames.ConnectionType.IsNameOf(alone.GetType())
-            ? new NpgsqlConnection(database, alone, shownString)
+            ? new Ccr.Databases.UseOpenNpgsql.NpgsqlConnection(database, alone, shownString)
             : new JoiningConnection(database, alone, shownString);
     }
 
     /// <inheritdoc/>
-    public override void Open() => OpenSession(isMoving: false);
+    public override void Open()
+    {
+        if (Context?.LostRun is { } run)
+        {
+            run.StartInWork(() =>
+            {
+                OpenSession(isMoving: false);
+                return Task.CompletedTask;
+            });
+            return;
+        }
+
+        OpenSession(isMoving: false);
+    }
 
     /// <inheritdoc/>
     public override async Task OpenAsync(CancellationToken cancellationToken)
     {
+        if (Context?.LostRun is { } run)
+        {
+            await run.StartInWork(() => OpenAsync(cancellationToken)).ConfigureAwait(false);
+            return;
+        }
+
         if (BeginOpening(isMoving: false))
         {
             Transaction? scope = TransactionContext.Locate().Scope;
@@ -123,6 +142,8 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
         {
             await RestoreSettingsAsync(blocks: false, cancellationToken).ConfigureAwait(false);
         }
+
+        await TellContextAsync(blocks: false, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Its work stays in the branch, but for a transaction that was begun on it and not committed.</summary>
@@ -282,8 +303,13 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
     /// connection may be used in an inner scope or by another request. Plain SQL on a connection from CreateConnection
     /// stays in that connection's transaction, as it does with a driver.
     /// </summary>
-    private XaConnection? BranchForWork()
+    internal XaConnection? BranchForWork()
     {
+        if (!IsOpen && Context is { HasTransaction: true })
+        {
+            Open(); // the connection of a context with a transaction is always open, so programs do not open it
+        }
+
         if (_joined is { } joined)
         {
             return joined.IsScopeOver
@@ -291,7 +317,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
                     $"The connection to {_database.Name} was closed when its transaction ended ({joined.Status}): open "
                     + "it again for further work.")
                 : !joined.IsCurrent && joined.Connection.State == ConnectionState.Open
-                    && (_shownString is not null || EfCoreCaller.IsCalling)
+                    && (_shownString is not null || EfCoreCaller.IsCalling) && Context?.LostRun is null
                     ? throw JoinedBranch.NotCurrent(_database.Name)
                     : joined.Connection; // a branch that is over gives its own reason
         }
@@ -307,7 +333,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
         }
 
         // Drivers work outside a transaction that began after they were opened, and EF Core within it.
-        if (!EfCoreCaller.IsCalling)
+        if (Context is not { HasTransaction: true } && !EfCoreCaller.IsCalling)
         {
             throw new InvalidOperationException(
                 $"The connection to {_database.Name} was opened before this transaction began, and is not part of it: "
@@ -338,6 +364,8 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
         {
             Blocking.Run(RestoreSettingsAsync(blocks: true, CancellationToken.None));
         }
+
+        Blocking.Run(TellContextAsync(blocks: true, CancellationToken.None));
     }
 
     private void CloseSession()
@@ -431,8 +459,4 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
             OnStateChange(isOpen ? Opened : Closed);
         }
     }
-
-    /// <summary>Named so for Dapper, as the one in <see cref="XaConnection"/> is.</summary>
-    private sealed class NpgsqlConnection(XaDatabase database, DbConnection alone, string? shownString)
-        : JoiningConnection(database, alone, shownString);
 }

@@ -1,5 +1,6 @@
 using System.Data.Common;
 using Ccr.Client;
+using Ccr.Databases.Branches.Application;
 
 namespace Ccr.Resources.Xa;
 
@@ -17,7 +18,8 @@ internal sealed class SavepointStack(string database)
     public UnitOfWork? Unit { get; set; }
 
     /// <summary>The latest open transaction. It may be read without exclusive use of the session.</summary>
-    public XaTransaction? Innermost => Array.FindLast(_open.ToArray(), static one => one is { HasEnded: false });
+    public XaTransaction? Innermost =>
+        Array.FindLast(_open.ToArray(), static one => one is { HasEnded: false, HoldsSession: true });
 
     /// <summary>
     /// Adds a transaction. Ccr does not see the statements of a borrowed driver connection, so such a connection counts
@@ -43,7 +45,12 @@ internal sealed class SavepointStack(string database)
         XaTransaction? other = null;
         foreach (XaTransaction part in _open)
         {
-            if (part.Owner == owner)
+            if (!part.HoldsSession)
+            {
+                continue;
+            }
+
+            if (part.Owner == owner || SaveFlow.IsInside(part))
             {
                 return null;
             }

@@ -27,7 +27,7 @@ public class XaConnection : DbConnection, IStatementOwner
     private int _parts;
 
     [SuppressMessage("Usage", "CA1816", Justification = "Nobody has to dispose of it, and it holds nothing native.")]
-    private XaConnection(XaBranch branch, DbConnection inner, TimeProvider time)
+    private protected XaConnection(XaBranch branch, DbConnection inner, TimeProvider time)
     {
         GC.SuppressFinalize(this);
         (_branch, _name) = (branch, branch.Database);
@@ -110,6 +110,9 @@ public class XaConnection : DbConnection, IStatementOwner
     internal XaStatements Statements { get; }
 
     internal DbTransaction? LocalTransaction => _branch.Local?.Transaction;
+
+    internal bool HasSavepoints => _branch.Where.Local is not { } local
+        || (local.SettingAgainstSavepoints(Inner) is null && LocalTransaction?.SupportsSavepoints != false);
 
     internal ISessionDialect Engine => _branch.Where.Engine;
 
@@ -309,7 +312,7 @@ public class XaConnection : DbConnection, IStatementOwner
 
     internal static XaConnection Of(XaBranch branch, DbConnection inner, TimeProvider time) =>
         NpgsqlNames.ConnectionType.IsNameOf(inner.GetType())
-            ? new NpgsqlConnection(branch, inner, time)
+            ? new Ccr.Databases.UseOpenNpgsql.InBranch.NpgsqlConnection(branch, inner, time)
             : new XaConnection(branch, inner, time);
 
     /// <summary>EF Core's provider for MySQL adds switches that it needs. Other values may be secrets.</summary>
@@ -387,8 +390,4 @@ public class XaConnection : DbConnection, IStatementOwner
                 + "opened again: do not close command.Connection, and do not use CommandBehavior.CloseConnection.");
         }
     }
-
-    /// <summary>Dapper passes a list as an array, for "= ANY(@list)", only to a class of this name.</summary>
-    private sealed class NpgsqlConnection(XaBranch branch, DbConnection inner, TimeProvider time)
-        : XaConnection(branch, inner, time);
 }

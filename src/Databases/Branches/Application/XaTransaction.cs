@@ -1,5 +1,6 @@
 using System.Data;
 using System.Data.Common;
+using Ccr.Databases.Branches.Application;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Resources.Xa;
@@ -15,10 +16,10 @@ internal sealed class XaTransaction : DbTransaction
     private bool _isOver;
     private bool _hasBegun;
 
-    private XaTransaction(XaConnection connection, IStatementOwner owner, IsolationLevel isolation)
+    private XaTransaction(XaConnection connection, IStatementOwner owner, IsolationLevel isolation, string? name = null)
     {
         _connection = connection;
-        _name = connection.NewPart();
+        _name = name ?? connection.NewPart();
         Owner = owner;
         IsolationLevel = isolation;
     }
@@ -32,6 +33,14 @@ internal sealed class XaTransaction : DbTransaction
     /// <summary>The connection on which it was begun.</summary>
     public IStatementOwner Owner { get; }
 
+    /// <summary>The name of its savepoint.</summary>
+    public string Name => _name;
+
+    /// <summary>False for a savepoint that the program may never release. No connection waits for that.</summary>
+    public bool HoldsSession { get; private init; } = true;
+
+    public bool IsOver => _isOver;
+
     /// <summary>Another connection has executed a statement since it began.</summary>
     public bool CoversOthers { get; set; }
 
@@ -40,6 +49,9 @@ internal sealed class XaTransaction : DbTransaction
 
     /// <inheritdoc/>
     protected override DbConnection? DbConnection => _isOver ? null : _connection;
+
+    /// <summary>True around SaveChanges. Its savepoint and its release are sent with the next statement.</summary>
+    private bool IsOfSave { get; init; }
 
     private SavepointStack Stack => _connection.Statements.Savepoints;
 
@@ -51,8 +63,7 @@ internal sealed class XaTransaction : DbTransaction
     {
         XaTransaction part =
             new(connection, owner, Blocking.Run(connection.LevelOfPartAsync(isolation, owner, CancellationToken.None)));
-        part.Say(part.Beginning);
-        part._hasBegun = true;
+        Blocking.Run(part.BeginAsync(blocks: true, CancellationToken.None));
         return part;
     }
 
@@ -61,9 +72,26 @@ internal sealed class XaTransaction : DbTransaction
     {
         XaTransaction part = new(
             connection, owner, await connection.LevelOfPartAsync(isolation, owner, cancellation).ConfigureAwait(false));
-        await part.SayAsync(part.Beginning, cancellation).ConfigureAwait(false);
-        part._hasBegun = true;
+        await part.BeginAsync(blocks: false, cancellation).ConfigureAwait(false);
         return part;
+    }
+
+    /// <summary>The savepoint around a save of a DbContext. It has not begun yet.</summary>
+    public static XaTransaction ForSave(XaConnection connection, IStatementOwner owner)
+    {
+        XaTransaction part = new(connection, owner, IsolationLevel.Unspecified) { IsOfSave = true };
+        SaveFlow.Holds(part);
+        return part;
+    }
+
+    /// <summary>A savepoint that the program sets in the transaction of a DbContext.</summary>
+    public static XaTransaction ForSavepoint(XaConnection connection, IStatementOwner owner, string name) =>
+        new(connection, owner, IsolationLevel.Unspecified, name) { HoldsSession = false };
+
+    public async Task BeginAsync(bool blocks, CancellationToken cancellation)
+    {
+        await (blocks ? SayAsync(Beginning, blocks) : SayAsync(Beginning, cancellation)).ConfigureAwait(false);
+        _hasBegun = true;
     }
 
     /// <inheritdoc/>
@@ -145,7 +173,7 @@ internal sealed class XaTransaction : DbTransaction
     {
         Stack.Push(this);
         Undone.Save(_name, _connection.Statements.Count);
-        return _connection.Savepoint("SAVEPOINT", _name);
+        return _connection.Savepoint("SAVEPOINT", Quoted(_name));
     }
 
     private string? Committing()
@@ -156,7 +184,7 @@ internal sealed class XaTransaction : DbTransaction
         }
 
         Undone.Release(_name);
-        return _connection.Savepoint("RELEASE SAVEPOINT", _name);
+        return _connection.Savepoint("RELEASE SAVEPOINT", Quoted(_name));
     }
 
     private string? Saving(string savepoint)
@@ -291,7 +319,13 @@ internal sealed class XaTransaction : DbTransaction
 
     private Task<int> ExecuteAsync(DbCommand command, string? text, bool blocks, CancellationToken cancellation)
     {
+        if (text is null || (IsOfSave && !text.StartsWith("ROLLBACK", StringComparison.Ordinal)
+            && DriverTraits.TrySendWithNext(_connection.Inner, text, hasRows: false)))
+        {
+            return Task.FromResult(0);
+        }
+
         command.CommandText = text;
-        return text is null ? Task.FromResult(0) : _connection.ExecuteSavepointAsync(command, blocks, cancellation);
+        return _connection.ExecuteSavepointAsync(command, blocks, cancellation);
     }
 }

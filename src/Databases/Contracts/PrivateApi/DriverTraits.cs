@@ -113,9 +113,9 @@ internal static class DriverTraits
     /// Has Npgsql send a query in front of the next statement, as it sends BEGIN. The query must not fail, and its
     /// result is dropped. False if that is not possible now, or with this driver.
     /// </summary>
-    internal static bool TrySendWithNext(DbConnection connection, string query)
+    internal static bool TrySendWithNext(DbConnection connection, string query, bool hasRows = true)
     {
-        const int Responses = 3; // RowDescription, CommandComplete and ReadyForQuery
+        int responses = hasRows ? 3 : 2; // RowDescription, CommandComplete and ReadyForQuery
         if (NpgsqlNames.Connector.ValueOf(connection) is not { } connector
             || NpgsqlNames.Prepend.InvokerFor(connector) is not { } prepend
             || (StatusOf(connector) is var status && status != NpgsqlNames.Idle.Name
@@ -124,7 +124,7 @@ internal static class DriverTraits
             return false;
         }
 
-        prepend.Invoke(connector, SimpleQueries.Of([query], oneByOne: false).Messages, Responses);
+        prepend.Invoke(connector, SimpleQueries.Of([query], oneByOne: false).Messages, responses);
         return true;
     }
 

@@ -4,19 +4,24 @@ using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
 using System.Transactions;
 using Ccr.Client;
-using Ccr.Client.Ambient;
+using Ccr.EntityFrameworkCore.Runs;
+using Ccr.Resources.Xa;
 using Microsoft.EntityFrameworkCore.Storage;
 using Microsoft.Extensions.DependencyInjection;
+using IsolationLevel = System.Data.IsolationLevel;
 
 namespace Ccr.EntityFrameworkCore;
 
 /// <summary>
-/// Hides the scope of a handler's RunAsync from a context with UseCcr, whose connection joins the branch anyway. EF
-/// Core rejects BeginTransaction in a scope, and a handler may call it. Each provider has its own subclass of
-/// RelationalConnection, so the override of CurrentAmbientTransaction is generated.
+/// Lets <see cref="ContextRuns"/> answer for the transactions of a context's connection service. Each provider has its
+/// own subclass of RelationalConnection, and casts the service to it. So the overrides are generated.
 /// </summary>
 internal static class BranchAwareConnection
 {
+    private const string RunsField = "Runs";
+    private const MethodAttributes Overriding =
+        MethodAttributes.Public | MethodAttributes.Virtual | MethodAttributes.HideBySig;
+
     private static readonly ConcurrentDictionary<Type, Lazy<Type>> Subclasses = new();
 
     public static void AddTo(IServiceCollection services)
@@ -33,9 +38,33 @@ internal static class BranchAwareConnection
         }
     }
 
-    /// <summary>Called by the generated override, with the value of the provider's property.</summary>
-    internal static Transaction? Filter(Transaction? byProvider) =>
-        TransactionContext.Locate() is WorkPlace.HandlerRun ? null : byProvider;
+    public static void Attach(IRelationalConnection connection, ContextRuns runs)
+    {
+        if (connection.GetType().GetField(RunsField) is { } field)
+        {
+            field.SetValue(connection, runs);
+            runs.Connection = connection;
+        }
+    }
+
+    /// <summary>Called by the generated CurrentAmbientTransaction, with the value of the provider's property.</summary>
+    internal static Transaction? Ambient(Transaction? byProvider, ContextRuns? runs) =>
+        runs is null ? byProvider : runs.Filter(byProvider);
+
+    /// <summary>Called by the generated CurrentTransaction, with the value of the provider's property.</summary>
+    internal static IDbContextTransaction? Current(IDbContextTransaction? byProvider, ContextRuns? runs) =>
+        byProvider ?? runs?.CurrentTransaction;
+
+    /// <summary>Called by the generated BeginTransaction, which calls the provider's if this returns null.</summary>
+    internal static IDbContextTransaction? Begin(ContextRuns? runs, IsolationLevel level) =>
+        runs?.TryBeginAsync(level, blocks: true, CancellationToken.None) is { } begun
+            ? Blocking.Run(new ValueTask<IDbContextTransaction>(begun))
+            : null;
+
+    /// <inheritdoc cref="Begin"/>
+    internal static Task<IDbContextTransaction>? BeginAsync(
+        ContextRuns? runs, IsolationLevel level, CancellationToken cancellation) =>
+        runs?.TryBeginAsync(level, blocks: false, cancellation);
 
     private static Type Derive(Type parent, MethodInfo getter)
     {
@@ -45,14 +74,54 @@ internal static class BranchAwareConnection
             .DefineType(parent.FullName!, TypeAttributes.Public | TypeAttributes.Sealed, parent);
         Array.ForEach(parent.GetConstructors(), inherited => CopyConstructor(type, inherited));
 
-        ILGenerator code = type.DefineMethod(
-            getter.Name, MethodAttributes.Public | MethodAttributes.Virtual | MethodAttributes.HideBySig,
-            getter.ReturnType, []).GetILGenerator();
+        FieldInfo runs = type.DefineField(RunsField, typeof(ContextRuns), FieldAttributes.Public);
+        MethodInfo current = parent.GetProperty(nameof(IRelationalConnection.CurrentTransaction))!.GetMethod!;
+        FilterResult(type, runs, getter, Ambient);
+        FilterResult(type, runs, current, Current);
+        AskFirst(type, runs, nameof(IRelationalConnection.BeginTransaction), Begin);
+        AskFirst(type, runs, nameof(IRelationalConnection.BeginTransactionAsync), BeginAsync);
+        return type.CreateType();
+    }
+
+    /// <summary>Generates "override => filter(base.Getter, Runs)".</summary>
+    private static void FilterResult(TypeBuilder type, FieldInfo runs, MethodInfo getter, Delegate filter)
+    {
+        ILGenerator code = type.DefineMethod(getter.Name, Overriding, getter.ReturnType, []).GetILGenerator();
         code.Emit(OpCodes.Ldarg_0);
         code.Emit(OpCodes.Call, getter);
-        code.Emit(OpCodes.Call, new Func<Transaction?, Transaction?>(Filter).Method);
+        code.Emit(OpCodes.Ldarg_0);
+        code.Emit(OpCodes.Ldfld, runs);
+        code.Emit(OpCodes.Call, filter.Method);
         code.Emit(OpCodes.Ret);
-        return type.CreateType();
+    }
+
+    /// <summary>Generates "override => ask(Runs, arguments) ?? base.Method(arguments)".</summary>
+    private static void AskFirst(TypeBuilder type, FieldInfo runs, string name, Delegate ask)
+    {
+        Type[] parameters = [.. ask.Method.GetParameters().Skip(1).Select(one => one.ParameterType)];
+        MethodInfo inherited = type.BaseType!.GetMethod(name, parameters)!;
+        ILGenerator code = type.DefineMethod(name, Overriding, inherited.ReturnType, parameters).GetILGenerator();
+        Label end = code.DefineLabel();
+        code.Emit(OpCodes.Ldarg_0);
+        code.Emit(OpCodes.Ldfld, runs);
+        Call(ask.Method);
+        code.Emit(OpCodes.Dup);
+        code.Emit(OpCodes.Brtrue, end);
+        code.Emit(OpCodes.Pop);
+        code.Emit(OpCodes.Ldarg_0);
+        Call(inherited);
+        code.MarkLabel(end);
+        code.Emit(OpCodes.Ret);
+
+        void Call(MethodInfo method)
+        {
+            for (int i = 1; i <= parameters.Length; i++)
+            {
+                code.Emit(OpCodes.Ldarg_S, (byte)i);
+            }
+
+            code.Emit(OpCodes.Call, method);
+        }
     }
 
     /// <summary>Copies a base constructor, with its parameters' default values, which the container uses too.</summary>

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Ccr.Client;
+using Ccr.EntityFrameworkCore.Tracking;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.ChangeTracking.Internal;
 
@@ -13,8 +14,7 @@ internal sealed class ContextChanges(ContextTracker context, IStateManager entri
 
     /// <summary>A service may prepare its branch while the request still disposes of the context.</summary>
     private readonly Lock _disposal = new();
-    private Dictionary<Savepoint, SavepointState>? _states;
-    private bool _isRestoring;
+    private Dictionary<Savepoint, ChangesSince>? _states;
 
     /// <summary>
     /// The context's name if it had unsaved changes at its disposal, and the savepoint at that time. If that savepoint
@@ -29,19 +29,20 @@ internal sealed class ContextChanges(ContextTracker context, IStateManager entri
     /// <summary>True after SaveChanges(false), which leaves saved entities marked as changed.</summary>
     public bool KeepsSavedChanges { get; set; }
 
+    /// <summary>Called before an entity changes its state, and so before EF Core links it to other entities.</summary>
+    public void OnStateChanging(InternalEntityEntry? tracking)
+    {
+        for (Savepoint? open = Savepoint.Of(unit); open is not null; open = open.Parent)
+        {
+            Since(open, tracking);
+        }
+    }
+
     public void OnStateChanged(InternalEntityEntry entry, EntityState before)
     {
-        for (Savepoint? open = _isRestoring ? null : unit.NoteWork(); open is not null; open = open.Parent)
+        for (Savepoint? open = unit.NoteWork(); open is not null; open = open.Parent)
         {
-            SavepointState state = StateOf(open);
-            if (before != EntityState.Detached)
-            {
-                state.HasChangedOlder |= !state.Tracked.Contains(entry.Entity);
-            }
-            else if (state.Tracked.Add(entry.Entity) && entry.EntityState == EntityState.Added)
-            {
-                state.Generated.Remember(entry.Entity, entry.EntityType);
-            }
+            Since(open, before == EntityState.Detached ? entry : null).OnStateChanged(entry, before);
         }
     }
 
@@ -68,52 +69,22 @@ internal sealed class ContextChanges(ContextTracker context, IStateManager entri
         }
     }
 
-    public void Save(Savepoint savepoint) => StateOf(savepoint).Snapshot = EntrySnapshot.OfAll(entries);
+    public void Save(Savepoint savepoint) =>
+        (_states ??= [])[savepoint] = new(context, entries, EntrySnapshot.OfAll(entries), tracking: null);
 
     public void Release(Savepoint savepoint) => _states?.Remove(savepoint);
 
     public void RollBack(Savepoint savepoint)
     {
-        SavepointState state = StateOf(savepoint);
-        InternalEntityEntry[] older = [.. entries.Entries.Where(one => !state.Tracked.Contains(one.Entity))];
-        if (state.Snapshot is null
-            && (state.HasChangedOlder || older.Any(one => UnsavedChanges.AreIn(one, state.Tracked.Contains))))
+        if (!Since(savepoint, tracking: null).TryRollBack())
         {
-            // The change may be from before the savepoint, or from its work.
             savepoint.Obstacle ??= $"The {entries.Context.GetType().Name} has changed an entity from before the "
                 + "transaction. Load the entities inside it, and call ChangeTracker.Clear() between transactions.";
-            return;
-        }
-
-        EntrySnapshot[] kept = state.Snapshot ?? [.. older.Select(one => new EntrySnapshot(one))];
-        entries.Context.ChangeTracker.Clear();
-        state.Generated.Reset();
-        _isRestoring = true;
-        try
-        {
-            EntrySnapshot.RestoreAll(entries, kept);
-        }
-        finally
-        {
-            _isRestoring = false;
         }
     }
 
-    private SavepointState StateOf(Savepoint savepoint) =>
-        (_states ??= []).TryGetValue(savepoint, out SavepointState? state) ? state : _states[savepoint] = new();
-
-    /// <summary>What has happened in the context since one savepoint.</summary>
-    private sealed class SavepointState
-    {
-        /// <summary>
-        /// The entities at the savepoint. Null if the transaction first used the context inside this savepoint.
-        /// </summary>
-        public EntrySnapshot[]? Snapshot { get; set; }
-
-        public HashSet<object> Tracked { get; } = new(ReferenceEqualityComparer.Instance);
-
-        public GeneratedValues Generated { get; } = new();
-
-        public bool HasChangedOlder { get; set; }
-    }
+    private ChangesSince Since(Savepoint savepoint, InternalEntityEntry? tracking) =>
+        (_states ??= []).TryGetValue(savepoint, out ChangesSince? changes)
+            ? changes
+            : _states[savepoint] = new(context, entries, snapshot: null, tracking);
 }

@@ -1,50 +1,98 @@
 using System.Diagnostics.CodeAnalysis;
 using Ccr.Client;
+using Ccr.EntityFrameworkCore.Tracking;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.ChangeTracking.Internal;
 using Microsoft.EntityFrameworkCore.Infrastructure;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Ccr.EntityFrameworkCore;
 
-/// <summary>Adds a context to each transaction in which it tracks an entity.</summary>
+/// <summary>Adds a context to each transaction and each attempt of RunAsync that uses it.</summary>
 [SuppressMessage("Usage", "EF1001", Justification = "The public events cannot be subscribed to from the options.")]
-internal sealed class ContextTracker : IResettableService, IDisposable
+internal sealed class ContextTracker : LocalViewListener, IResettableService, IDisposable
 {
+    /// <summary>The last attempt, and the outer attempts that still run. An inner one may be under Suppress.</summary>
+    private readonly List<AttemptChanges> _attempts = [];
     private ContextChanges? _last;
+    private bool _isRestoring;
 
     /// <summary>Changes when the context is disposed of, or returns to its pool.</summary>
     public object Lease { get; private set; } = new();
 
-    public void OnStateChanged(InternalEntityEntry entry, EntityState before)
+    public static void AddTo(IServiceCollection services)
     {
-        if (UnitOfWork.Current is not { } unit)
+        services.AddScoped<ContextTracker>();
+        services.Insert(0, ServiceDescriptor.Scoped<IResettableService>( // before EF Core forgets the entities
+            static context => context.GetRequiredService<ContextTracker>()));
+        services.AddScoped<ILocalViewListener>(static context => context.GetRequiredService<ContextTracker>());
+    }
+
+    /// <summary>Called when the context opens its connection in a transaction.</summary>
+    public void OnUse(IServiceProvider context)
+    {
+        if (RunAttempt.Current is not null)
+        {
+            JoinAttempt(context.GetRequiredService<IStateManager>(), tracking: null);
+        }
+    }
+
+    /// <summary>Attaches entities again after a rollback, which is no change by the work.</summary>
+    public void Restore(Action attach)
+    {
+        _isRestoring = true;
+        try
+        {
+            attach();
+        }
+        finally
+        {
+            _isRestoring = false;
+        }
+    }
+
+    public override void StateChanging(InternalEntityEntry entry, EntityState newState)
+    {
+        if (_isRestoring)
         {
             return;
         }
 
-        if (_last is null)
+        InternalEntityEntry? tracking = entry.EntityState == EntityState.Detached ? entry : null;
+        JoinAttempt(entry.StateManager, tracking);
+        if (Savepoint.Current is not null)
         {
-            // The context drops this handler at its disposal, and when it returns to its pool.
-            entry.StateManager.Context.SavedChanges +=
-                (_, saved) => _last?.KeepsSavedChanges = !saved.AcceptAllChangesOnSuccess;
+            JoinUnit(entry.StateManager, tracking)?.OnStateChanging(tracking);
         }
+    }
 
-        if (_last?.Unit != unit)
+    /// <summary>An entity from a query gets only this call.</summary>
+    public override void StateChanged(InternalEntityEntry entry, EntityState oldState, bool fromQuery)
+    {
+        if (!_isRestoring)
         {
-            ContextChanges joining = new(this, entry.StateManager, unit);
-            _last = unit.GetOrAdd(Lease, joining);
-            if (_last == joining && unit.LinesAfterRollback is { } lines)
+            InternalEntityEntry? tracking = oldState == EntityState.Detached ? entry : null;
+            JoinAttempt(entry.StateManager, tracking);
+
+            // The running code may have lost the attempt's flow, so each running attempt is told.
+            foreach (AttemptChanges attempt in _attempts)
             {
-                WarnOfOlderChanges(entry, before, lines);
+                if (!attempt.Attempt.HasEnded)
+                {
+                    attempt.OnStateChanged(entry, oldState);
+                }
             }
+
+            JoinUnit(entry.StateManager, tracking)?.OnStateChanged(entry, oldState);
         }
 
-        _last.OnStateChanged(entry, before);
+        base.StateChanged(entry, oldState, fromQuery);
     }
 
     public void ResetState()
     {
         _last?.OnDisposing();
+        _attempts.Clear();
         (_last, Lease) = (null, new());
     }
 
@@ -60,16 +108,56 @@ internal sealed class ContextTracker : IResettableService, IDisposable
     /// Warns if a context that joins after a savepoint's rollback has changes. The savepoint did not know this context.
     /// So a change may come from the undone work, or may be intended.
     /// </summary>
-    private static void WarnOfOlderChanges(InternalEntityEntry first, EntityState before, LineLog lines)
+    private static void WarnOfOlderChanges(IStateManager entries, InternalEntityEntry? tracking, LineLog lines)
     {
-        if (UnsavedChanges.AreIn(
-            first.StateManager.Entries.Where(one => one != first || before != EntityState.Detached)))
+        if (UnsavedChanges.AreIn(entries.Entries.Where(one => one != tracking)))
         {
             lines.WarnOutside(
                 OutsideWarning.NotUndone,
-                $"The {first.StateManager.Context.GetType().Name} has a changed entity from before the transaction. "
+                $"The {entries.Context.GetType().Name} has a changed entity from before the transaction. "
                 + "If the work of RunInSavepointAsync has made that change, it was not undone. Load the entities "
                 + "inside the transaction, and call ChangeTracker.Clear() between transactions. This is logged once.");
         }
+    }
+
+    private void JoinAttempt(IStateManager entries, InternalEntityEntry? tracking)
+    {
+        if (RunAttempt.Current is not { } attempt || (_attempts is [.., { } latest] && latest.Attempt == attempt))
+        {
+            return;
+        }
+
+        AttemptChanges? last = _attempts.LastOrDefault();
+        _attempts.RemoveAll(static one => one.Attempt.HasEnded);
+        if (!_attempts.Exists(one => one.Attempt == attempt))
+        {
+            _attempts.Add(new AttemptChanges(this, entries, attempt, tracking, last));
+        }
+    }
+
+    private ContextChanges? JoinUnit(IStateManager entries, InternalEntityEntry? tracking)
+    {
+        if (UnitOfWork.Current is not { } unit)
+        {
+            return null;
+        }
+
+        if (_last is null)
+        {
+            // The context drops this handler at its disposal, and when it returns to its pool.
+            entries.Context.SavedChanges += (_, saved) => _last?.KeepsSavedChanges = !saved.AcceptAllChangesOnSuccess;
+        }
+
+        if (_last?.Unit != unit)
+        {
+            ContextChanges joining = new(this, entries, unit);
+            _last = unit.GetOrAdd(Lease, joining);
+            if (_last == joining && unit.LinesAfterRollback is { } lines)
+            {
+                WarnOfOlderChanges(entries, tracking, lines);
+            }
+        }
+
+        return _last;
     }
 }

@@ -20,16 +20,18 @@ internal sealed class EntrySnapshot
     private readonly List<(IProperty Property, object? Value)> _shadows = [], _temporaries = [], _originals = [];
     private readonly List<IProperty> _modified = [];
 
-    public EntrySnapshot(IUpdateEntry entry)
+    /// <param name="entry">The entity.</param>
+    /// <param name="isGone">Returns true for another entity that is left out of this entity's navigations.</param>
+    public EntrySnapshot(IUpdateEntry entry, Func<object, bool>? isGone = null)
     {
         EntityEntry publicEntry = entry.ToEntityEntry();
         (_entity, _type, _state) = (publicEntry.Entity, entry.EntityType, entry.EntityState);
-        _members = new(_entity, _type);
+        _members = new(_entity, _type, isGone);
         _hasModifiedCollection = _state == EntityState.Modified && _type.GetFlattenedComplexProperties()
             .Any(one => one.IsCollection
                 && (one.DeclaringType is IComplexType || publicEntry.Member(one.Name).IsModified)); // assumed if nested
         _loaded = [.. ObjectSnapshot.NavigationsOf(_type).Where(((InternalEntityEntry)entry).IsLoaded)
-            .Select(one => one.Name)];
+            .Except(_members.Shortened).Select(one => one.Name)];
         foreach (IProperty property in _type.GetFlattenedProperties())
         {
             if (entry.HasTemporaryValue(property))
@@ -57,7 +59,11 @@ internal sealed class EntrySnapshot
     /// True for the join entity of a many-to-many relationship. It is attached first, or EF Core would create a second
     /// one for its two ends.
     /// </summary>
-    private bool IsJoin => _type.GetForeignKeys().Any(key => key.GetReferencingSkipNavigations().Any());
+    private bool IsJoin => EndsOfJoin(_type).Length > 0;
+
+    /// <summary>The foreign keys of a many-to-many relationship's join entity. Empty for other entities.</summary>
+    public static IForeignKey[] EndsOfJoin(IEntityType type) =>
+        [.. type.GetForeignKeys().Where(static key => key.GetReferencingSkipNavigations().Any())];
 
     /// <summary>
     /// True if a property differs from its original value. An entity with change notifications may have no original

@@ -11,9 +11,16 @@ namespace Ccr.EntityFrameworkCore;
 internal sealed class ObjectSnapshot
 {
     private readonly List<(object Owner, IPropertyBase Member, object? Value, object?[]? Items)> _members = [];
+    private readonly Func<object, bool>? _isGone;
 
-    public ObjectSnapshot(object entity, IEntityType type) =>
+    public ObjectSnapshot(object entity, IEntityType type, Func<object, bool>? isGone)
+    {
+        _isGone = isGone;
         Add(entity, [.. type.GetProperties(), .. type.GetComplexProperties(), .. NavigationsOf(type)]);
+    }
+
+    /// <summary>The navigations from which an entity has been left out.</summary>
+    public List<INavigationBase> Shortened { get; } = [];
 
     public static IEnumerable<INavigationBase> NavigationsOf(IEntityType type) =>
         type.GetNavigations().Concat<INavigationBase>(type.GetSkipNavigations());
@@ -81,6 +88,13 @@ internal sealed class ObjectSnapshot
             object? value = Read(owner, member);
             bool hasItems = member is not IProperty && member.IsCollection; // a property's comparer copies its items
             object?[]? items = hasItems && value is not null ? ItemsOf(value) : null;
+            if (member is INavigationBase navigation && _isGone is not null
+                && (items ?? [value]).OfType<object>().Any(_isGone))
+            {
+                Shortened.Add(navigation);
+                (value, items) = items is null ? (null, null) : (value, Array.FindAll(items, one => !_isGone(one!)));
+            }
+
             _members.Add((owner, member, (member as IProperty)?.GetValueComparer().Snapshot(value) ?? value, items));
             if (member is IComplexProperty { ComplexType: var type })
             {

@@ -13,7 +13,7 @@ internal static class UnsavedChanges
     {
         try
         {
-            return entries.Any(static entry => AreIn(entry, isNew: static _ => false));
+            return entries.Any(AreIn);
         }
         catch (Exception)
         {
@@ -21,19 +21,20 @@ internal static class UnsavedChanges
         }
     }
 
-    /// <param name="entry">A tracked entity.</param>
-    /// <param name="isNew">Returns true if a reference to the given entity counts as a change.</param>
-    public static bool AreIn(IUpdateEntry entry, Func<object, bool> isNew) =>
+    public static bool AreIn(IUpdateEntry entry) =>
         entry.EntityState != EntityState.Unchanged
         || entry.EntityType.GetFlattenedProperties().Any(property => EntrySnapshot.Differs(entry, property))
         || entry.EntityType.GetComplexProperties().Any(one => HasOtherCount(entry, one))
-        || ObjectSnapshot.NavigationsOf(entry.EntityType).Any(one => IsChanged(entry, one, isNew));
+        || AreInNavigations(entry);
+
+    public static bool AreInNavigations(IUpdateEntry entry) =>
+        ObjectSnapshot.NavigationsOf(entry.EntityType).Any(one => IsChanged(entry, one));
 
     private static bool HasOtherCount(IUpdateEntry entry, IComplexProperty collection) =>
         collection.IsCollection
         && (entry.GetCurrentValue(collection) as IList)?.Count != (entry.GetOriginalValue(collection) as IList)?.Count;
 
-    private static bool IsChanged(IUpdateEntry entry, INavigationBase navigation, Func<object, bool> isNew)
+    private static bool IsChanged(IUpdateEntry entry, INavigationBase navigation)
     {
         if (navigation.FieldInfo is null
             || entry.EntityType.GetChangeTrackingStrategy() != ChangeTrackingStrategy.Snapshot)
@@ -43,7 +44,7 @@ internal static class UnsavedChanges
 
         HashSet<object> now = new(
             Targets(navigation.FieldInfo.GetValue(entry.ToEntityEntry().Entity)), ReferenceEqualityComparer.Instance);
-        return now.Any(isNew) || !now.SetEquals(Targets(entry.GetRelationshipSnapshotValue(navigation)));
+        return !now.SetEquals(Targets(entry.GetRelationshipSnapshotValue(navigation)));
 
         IEnumerable<object> Targets(object? value) => value is null ? []
             : navigation.IsCollection ? ((IEnumerable)value).Cast<object>() : [value];

@@ -69,17 +69,11 @@ internal static class ErrorMessages
     /// <param name="context">The class of the DbContext, if one was seen.</param>
     /// <param name="database">The connection's database, if it is known.</param>
     public static string DriverWithoutAssist(string? context, string? database) =>
-        $"{DriverEnlisted}, and would prepare a branch that cannot be recovered, so nothing was committed. "
-        + (context is null ? "" : $"The DbContext {context} lacks UseCcr. ")
-        + $"Open {database ?? "that database"} through Ccr (UseCcr or OpenAsync), or call Assist with its name "
-        + "directly after creating the TransactionScope. With Enlist=false, the connection would commit on its own, "
-        + "even if the transaction is rolled back.";
+        $"{DriverAdvice(context, database)} Or call Assist with its name directly after creating the TransactionScope.";
 
-    public static string DriverInHandler(string? database) =>
-        $"{DriverEnlisted}, and would prepare a branch that cannot be recovered, so nothing was committed. "
-        + $"Open {database ?? "that database"} through Ccr (UseCcr or OpenAsync). In a handler's RunAsync, other "
-        + "connections may only read, with Npgsql or MySqlConnector. For work that commits on its own, use "
-        + "TransactionScopeOption.Suppress.";
+    /// <inheritdoc cref="DriverWithoutAssist"/>
+    public static string DriverInRun(string? context, string? database) =>
+        $"{DriverAdvice(context, database)} In RunAsync, such a connection of Npgsql or MySqlConnector may only read.";
 
     public static string ContextOutside(string context, string database) =>
         $"The DbContext {context} has written to {database} during a transaction, over a connection that is not part "
@@ -130,4 +124,11 @@ internal static class ErrorMessages
         $"A TransactionScope has several connections that enlisted by themselves, one of them to {database}. They "
         + "commit without Ccr, so nothing recovers them after a crash. Register the contexts with UseCcr, or call "
         + "Assist directly after creating the scope. This is logged once.";
+
+    private static string DriverAdvice(string? context, string? database) =>
+        $"{DriverEnlisted}, and would prepare a branch that cannot be recovered, so nothing was committed. "
+        + (context is null ? "" : $"The DbContext {context} lacks UseCcr. ")
+        + $"Open {database ?? "that database"} through Ccr (UseCcr or OpenAsync), or with OpenNpgsql for a library "
+        + "such as Hangfire. For a log or a cache, put Enlist=false into its connection string: the connection then "
+        + "commits on its own, even if the transaction is rolled back.";
 }

@@ -17,6 +17,7 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
 
     private readonly CcrTransactions _owner;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TransactionInformation _status;
     private readonly Lock _enlisting = new();
     private volatile Exception? _whyAborted;
     private volatile bool _isEnlisted;
@@ -26,6 +27,7 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
         _owner = owner;
         Transaction = transaction;
         Action = action;
+        _status = transaction.TransactionInformation;
     }
 
     /// <summary>A clone of our own: the scope disposes of its one.</summary>
@@ -73,9 +75,33 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
     /// <summary>Set when a driver that has enlisted by itself was rejected.</summary>
     public string? DriverExplanation { get; private set; }
 
+    /// <summary>True if drivers have enlisted by themselves, and a commit would make them prepare.</summary>
+    public bool RejectsDrivers => Assisted is null && EnlistedDrivers.Count(Transaction) is { All: > 0 } drivers
+        && (_isEnlisted || (drivers.All > 1 && !HasOtherContext));
+
     /// <summary>Why a driver that has enlisted by itself is rejected.</summary>
-    public string ExplainDriver() => DriverExplanation = ErrorMessages.DriverWithoutAssist(
-        StockContext, EnlistedDrivers.NameOfDatabase(Transaction, _owner.Databases));
+    public string ExplainDriver() => DriverExplanation ??= ErrorMessages.DriverWithoutAssist(
+        StockContext, EnlistedDrivers.NameOfDatabase(EnlistedDrivers.Of(Transaction)[0], _owner.Databases));
+
+    /// <summary>
+    /// Takes the drivers out of the commit of RunAsync, if it would reject them, and they have only read. Dispose of
+    /// the result after the commit, so that their locks last as long as the transaction.
+    /// </summary>
+    public async ValueTask<EnlistedReaders?> TakeReadersAsync()
+    {
+        if (!RejectsDrivers || ScopeStatus.Of(_status) != TransactionStatus.Active)
+        {
+            return null;
+        }
+
+        if (await EnlistedReaders.FindWriterAsync(Transaction).ConfigureAwait(false) is { } writer)
+        {
+            throw new TransactionAbortedException(
+                ErrorMessages.DriverInRun(StockContext, EnlistedDrivers.NameOfDatabase(writer, _owner.Databases)));
+        }
+
+        return EnlistedReaders.TryTake(Transaction);
+    }
 
     /// <summary>Enlists, once: nobody durable may be there.</summary>
     public void Enlist()

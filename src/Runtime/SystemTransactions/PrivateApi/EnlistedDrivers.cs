@@ -71,31 +71,17 @@ internal static class EnlistedDrivers
     public static bool IsDriver(object participant) =>
         DriverOf(participant) is var name && (name == "Npgsql" || OtherDrivers.Contains(name));
 
+    /// <summary>The participants that are drivers.</summary>
+    public static object[] Of(Transaction transaction) => [.. Known!.Enlisted(transaction).Where(IsDriver)];
+
+    public static bool IsNpgsql(object participant) => DriverOf(participant) == "Npgsql";
+
     /// <summary>True if anything else has enlisted, or waits for the outcome. EF Core waits for its driver.</summary>
     public static bool HasOthers(Transaction transaction, DriverCount drivers) =>
         Known!.Enlistments(transaction).Count > drivers.All || (Known.CanReplace && Known.HasPhaseZero(transaction))
         || (DotNetNames.CompletedHandlers.ValueOf(Known.LockOf(transaction)) as Delegate)?.GetInvocationList().Any(
             one => one.Target is null
                 || !DriverOf(one.Target).Contains(".EntityFrameworkCore", StringComparison.Ordinal)) == true;
-
-    /// <summary>Rolls the drivers back, and keeps the other participants. False if that is impossible.</summary>
-    public static bool TryRollBackDrivers(Transaction transaction)
-    {
-        if (Known is not { CanReplace: true })
-        {
-            return false;
-        }
-
-        using CommittableTransaction rolledBack = new();
-        foreach (DriverEntry seat in Known.Enlistments(transaction).Select(Known.SeatOf)
-            .Where(one => IsDriver(one.Driver)))
-        {
-            seat.Give(new RuntimeEnlistments.Probe());
-            rolledBack.EnlistVolatile(seat.Driver, EnlistmentOptions.None);
-        }
-
-        return true;
-    }
 
     /// <summary>False if it is aborted, or has several participants. The runtime then prepares each of them.</summary>
     public static bool MayCommitInOnePhase(Transaction transaction) =>
@@ -136,11 +122,11 @@ internal static class EnlistedDrivers
             ? int.MaxValue
             : NpgsqlNames.MaxPoolSize.ValueOf(settings) as int? ?? 0);
 
-    /// <summary>The database of an enlisted Npgsql connection, by Ccr's name if it has one. Null if unknown.</summary>
-    public static string? NameOfDatabase(Transaction transaction, IEnumerable<XaDatabase> databases) =>
-        NpgsqlSessions(transaction).FirstOrDefault(session => session is not null) is { } first
-            ? FindDatabase(first, databases)?.Name ?? PlaceOf(first).Database
-            : null;
+    /// <summary>The database of an enlisted driver, by Ccr's name if it has one. Null if unknown.</summary>
+    public static string? NameOfDatabase(object driver, IEnumerable<XaDatabase> databases) =>
+        SessionOf(driver) is { } session
+            ? FindDatabase(session, databases)?.Name ?? PlaceOf(session).Database
+            : (MySqlNames.EnlistedConnection.ValueOf(driver) as DbConnection)?.Database;
 
     /// <summary>
     /// A driver that enlisted without Assist may fail to prepare, on a standby for example, before Ccr is asked and can

@@ -28,21 +28,22 @@ internal static class HandlerEnlistments
             DriverCount drivers = EnlistedDrivers.Count(transaction)!.Value;
             bool hasDurable = transaction.PromoterType != Guid.Empty;
             bool hasOthers = EnlistedDrivers.HasOthers(transaction, drivers);
-            if (hasDurable || (drivers.All > 0
-                && !(await EnlistedReaders.HaveOnlyReadAsync(transaction).ConfigureAwait(false)
-                    && (!hasOthers || EnlistedDrivers.TryRollBackDrivers(transaction)))))
+            object? writer = await EnlistedReaders.FindWriterAsync(transaction).ConfigureAwait(false);
+            using EnlistedReaders? readers =
+                writer is null && drivers.All > 0 ? EnlistedReaders.TryTake(transaction) : null;
+            if (hasDurable || (drivers.All > 0 && readers is null))
             {
-                throw new TransactionAbortedException(
-                    ErrorMessages.DriverInHandler(EnlistedDrivers.NameOfDatabase(transaction, databases)));
+                throw new TransactionAbortedException(ErrorMessages.DriverInRun(
+                    context: null, writer is null ? null : EnlistedDrivers.NameOfDatabase(writer, databases)));
             }
 
-            // Several connections would prepare branches that nothing recovers, so the disposal rolls them back.
+            readers?.Commit();
             if (hasOthers)
             {
                 HeldTransaction.Add(request.Branch, transaction);
                 request.HasOtherWork = isHeld = true;
             }
-            else if (drivers is { All: 0 } or { All: 1, Npgsql: 1 })
+            else
             {
                 await Task.Factory.FromAsync(transaction.BeginCommit, transaction.EndCommit, null)
                     .ConfigureAwait(false);

@@ -14,6 +14,7 @@ internal sealed class SavedContexts : IObserver<DiagnosticListener>, IObserver<K
 {
     private const string EfCore = "Microsoft.EntityFrameworkCore";
     private const string Saving = $"{EfCore}.Update.SaveChangesStarting";
+    private const string Saved = $"{EfCore}.Update.SaveChangesCompleted";
     private const string Tracking = $"{EfCore}.ChangeTracking.StartedTracking";
 
     /// <summary>Starts to listen, for the rest of the process.</summary>
@@ -25,7 +26,7 @@ internal sealed class SavedContexts : IObserver<DiagnosticListener>, IObserver<K
         {
             // The subscription ends with the listener.
             value.Subscribe(
-                this, static name => name == Saving
+                this, static name => name == Saving || (name == Saved && RunAttempt.Current is not null)
                     || (name == Tracking && (RunAttempt.Current is not null
                         || TransactionContext.Locate() is WorkPlace.InRequest { IsInEndpoint: true })));
         }
@@ -45,13 +46,19 @@ internal sealed class SavedContexts : IObserver<DiagnosticListener>, IObserver<K
             place.Request.Contexts.TryAdd(tracking.GetType().Name, true);
         }
 
-        if (value.Key == Saving && RunAttempt.Current is { } attempt && TransactionContext.Locate().IsActive
+        if (value.Key is Saving or Saved && RunAttempt.Current is { } attempt && TransactionContext.Locate().IsActive
             && ContextOf(value.Value!) is { } context
             && EfCoreNames.ContextId.ValueOf(context) is { } id)
         {
-            attempt.Saved[id] = (attempt.SavedEarlier(id) ?? LeftEntity(context, attempt)) is { } earlier
-                ? throw earlier.StaleState($"The {context.GetType().Name}")
-                : null;
+            if (value.Key == Saving && (attempt.SavedEarlier(id) ?? LeftEntity(context, attempt)) is { } earlier)
+            {
+                throw earlier.StaleState($"The {context.GetType().Name}");
+            }
+
+            if (value.Key == Saved && EfCoreNames.SavedCount.ValueOf(value.Value) is not 0)
+            {
+                attempt.Saved[id] = null;
+            }
         }
     }
 

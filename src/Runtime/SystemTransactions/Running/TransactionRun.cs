@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
 using System.Transactions;
 using Ccr.Client;
+using Ccr.Client.Ambient;
 using Ccr.Client.Watching;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
@@ -47,6 +48,8 @@ internal sealed class TransactionRun(
             ExceptionDispatchInfo.Throw(failure);
         }
 
+        await _attempt.Members.EndedAsync(new RunOutcome(HasCommitted: true, Error: null, IsAwaited: true))
+            .ConfigureAwait(false);
         await ScopeCallbacks.RunAsync(_committed!).ConfigureAwait(false);
     }
 
@@ -77,7 +80,7 @@ internal sealed class TransactionRun(
         bool isLeftToDriver = !scope.IsEnlisted && EnlistedDrivers.MayCommitInOnePhase(transaction);
         try
         {
-            if (!scope.IsEnlisted && !scope.HasOtherContext && EnlistedDrivers.Count(transaction) is { All: > 1 })
+            if (!scope.IsEnlisted && scope.RejectsDrivers)
             {
                 scope.Enlist(); // so that Ccr rejects these drivers: Assist was not called
             }
@@ -166,7 +169,12 @@ internal sealed class TransactionRun(
             _watch = scope.Action.State.Watch;
             _watch?.IsRetried = true;
             await WorkAsync(transaction, scope, fence).ConfigureAwait(false);
-            await CommitAsync(transaction, scope).ConfigureAwait(false);
+            using (EnlistedReaders? readers = await scope.TakeReadersAsync().ConfigureAwait(false))
+            {
+                await CommitAsync(transaction, scope).ConfigureAwait(false);
+                readers?.Commit();
+            }
+
             fence.End(hasCommitted: true);
             UnitOfWork.WarnOfUnsaved(transaction.TransactionInformation, owner.Lines);
             RetryBudget.NoteCommit(scope.Action);
@@ -188,6 +196,8 @@ internal sealed class TransactionRun(
             FailedAttempt facts = FactsOf(e, scope?.Action); // the rollback replaces the action's reason
             string? overloaded = scope is null ? null : RetryBudget.OverloadedServiceOf(scope.Action);
             bool isRolledBack = scope is null || await IsRolledBackAsync(transaction, scope).ConfigureAwait(false);
+            RunOutcome outcome = new(HasCommitted: isRolledBack ? false : null, e, IsAwaited: true);
+            await attempt.Members.EndedAsync(outcome).ConfigureAwait(false);
             bool hasTimedOut = AbruptEnd.WhyAborted(clone) is TimeoutException;
             Refusal? outside = scope?.Action.State.EffectOutside ?? (scope is null || hasTimedOut ? null
                 : await CompletionQuery.KeptByServersAsync(scope.Action, cancellation).ConfigureAwait(false));
@@ -318,6 +328,7 @@ internal sealed class TransactionRun(
         using CancellationTokenSource? linked = cancellation.CanBeCanceled
             ? CancellationTokenSource.CreateLinkedTokenSource(cancellation, rolledBack)
             : null;
+        CancellationToken cancel = linked?.Token ?? rolledBack;
         try
         {
             using (TransactionScope ambient = new(transaction, TransactionScopeAsyncFlowOption.Enabled))
@@ -325,7 +336,11 @@ internal sealed class TransactionRun(
                 _attempt!.Enter(fence);
                 try
                 {
-                    await work(linked?.Token ?? rolledBack).ConfigureAwait(false);
+                    await work(cancel).ConfigureAwait(false);
+                    if (_attempt.Members.HasUnasked && !fence.HasRunningCalls)
+                    {
+                        await _attempt.Members.BeforeCommitAsync(cancel).ConfigureAwait(false);
+                    }
                 }
                 finally
                 {
@@ -334,10 +349,15 @@ internal sealed class TransactionRun(
                 }
             }
 
-            if (fence.CloseRuns() is { } running && await running
-                .WaitAsync(owner.Options.Time, linked?.Token ?? rolledBack).ConfigureAwait(false) is { } why)
+            if (fence.CloseRuns() is { } running
+                && await running.WaitAsync(owner.Options.Time, cancel).ConfigureAwait(false) is { } why)
             {
                 throw new TransactionAbortedException(why);
+            }
+
+            if (_attempt.Members.HasUnasked)
+            {
+                await AskLateMembersAsync(transaction, cancel).ConfigureAwait(false);
             }
 
             cancellation.ThrowIfCancellationRequested();
@@ -355,7 +375,23 @@ internal sealed class TransactionRun(
         }
         finally
         {
+            _attempt!.Members.Close();
             scope.HasWorkEnded = true;
+        }
+    }
+
+    /// <summary>Asks the members after an inner RunAsync that has outlived the scope of the work.</summary>
+    private async Task AskLateMembersAsync(Transaction transaction, CancellationToken cancel)
+    {
+        using TransactionScope again = new(transaction, TransactionScopeAsyncFlowOption.Enabled);
+        try
+        {
+            _attempt!.Members.Open();
+            await _attempt.Members.BeforeCommitAsync(cancel).ConfigureAwait(false);
+        }
+        finally
+        {
+            again.Complete();
         }
     }
 }

@@ -147,8 +147,9 @@ internal static class DatabaseChoices
     [Scenario("orders(sales=1)")]
     public static async Task ConfigureDataSource_for_types(Shop shop)
     {
+        shop.ConfigureSource = source => source.EnableDynamicJson();
         await shop.StartAsync(options =>
-            options.UseNpgsql(npgsql => npgsql.ConfigureDataSource(source => source.EnableDynamicJson())));
+            options.UseNpgsql(npgsql => npgsql.ConfigureDataSource(shop.ConfigureSource)));
         await shop.Orders().SellAsync();
     }
 

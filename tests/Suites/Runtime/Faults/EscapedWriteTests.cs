@@ -304,7 +304,7 @@ public sealed class EscapedWriteTests(Servers servers, ITestOutputHelper output)
         await SellAsync($"{stock.Text};Enlist=false");
 
         Assert.All(
-            ["Shop lacks UseCcr", "Open stock through Ccr", "Enlist=false, the connection would commit on its own"],
+            ["Shop lacks UseCcr", "Open stock through Ccr", "Enlist=false", "the connection then commits on its own"],
             words => Assert.Contains(words, message));
         Assert.Contains("DbContext Shop", Assert.Single(Seen.Lines("commits on its own")));
 

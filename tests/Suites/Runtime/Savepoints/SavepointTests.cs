@@ -99,11 +99,11 @@ public sealed class SavepointTests(Servers servers, ITestOutputHelper output) : 
 
         await AbortsAsync("overlaps", () =>
             UndoAsync(ccr, async () => await (await ccr.OpenAsync("orders")).BeginTransactionAsync()));
-        await AbortsAsync("driver's own", () => UndoAsync(ccr, async () =>
+        await Assert.ThrowsAsync<TransactionAbortedException>(() => ccr.RunAsync(_ => UndoAsync(ccr, async () =>
         {
             await using NpgsqlConnection own = new($"{orders.Text};Enlist=true;Pooling=false");
             await own.ExecuteAsync("INSERT INTO t VALUES (3)");
-        }));
+        })));
         await ccr.RunAsync(async cancel =>
         {
             (TaskCompletionSource go, Task late) = (new(), Task.CompletedTask);

@@ -1,0 +1,8 @@
+using System.Data.Common;
+using Ccr.Resources.Xa;
+
+namespace Ccr.Databases.UseOpenNpgsql.InBranch;
+
+/// <inheritdoc cref="UseOpenNpgsql.NpgsqlConnection"/>
+internal sealed class NpgsqlConnection(XaBranch branch, DbConnection inner, TimeProvider time)
+    : XaConnection(branch, inner, time);
