@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Ccr;
 using Ccr.Client.Settings;
+using Ccr.Runtime.Setup;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -60,6 +61,26 @@ public static class CcrServiceCollectionExtensions
                 ?? throw new InvalidOperationException("AddCcrReadiness needs services.AddCcr()."))
             .Tags.UnionWith(tags));
         return checks;
+    }
+
+    /// <summary>
+    /// Makes the container create each singleton outside any transaction, also if the work of RunAsync is the first to
+    /// need it. The loops and timers that it starts then belong to no transaction.
+    /// </summary>
+    /// <remarks>It sets the host's factory of the container, so do not call UseServiceProviderFactory too.</remarks>
+    public static IHostApplicationBuilder CreateSingletonsOutsideTransactions(this IHostApplicationBuilder builder)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        builder.ConfigureContainer(new DetachedSingletons(builder.Environment.IsDevelopment()));
+        return builder;
+    }
+
+    /// <inheritdoc cref="CreateSingletonsOutsideTransactions(IHostApplicationBuilder)"/>
+    public static IHostBuilder CreateSingletonsOutsideTransactions(this IHostBuilder builder)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        return builder.UseServiceProviderFactory(
+            host => new DetachedSingletons(host.HostingEnvironment.IsDevelopment()));
     }
 
     private static void AddParts(IServiceCollection services)

@@ -108,8 +108,8 @@ internal static class EscapedWrites
         $"This task was started in an attempt of RunAsync that did not commit, so nothing was written to {target}. "
         + "Await all tasks inside the work, for example with Task.WhenAll. For a write that must commit on its own, "
         + "and that a retry may repeat, use TransactionScopeOption.Suppress. A singleton, a timer or a background "
-        + "loop counts as such a task if the attempt has created it. Create it before the first transaction, or under "
-        + "Suppress.");
+        + "loop counts as such a task if the attempt has created it. Call CreateSingletonsOutsideTransactions on the "
+        + "host's builder, or create it under Suppress.");
 
     private sealed class Begun(Begun? outer)
     {

@@ -1,5 +1,6 @@
 using Ccr.Client;
 using Ccr.Client.Settings;
+using Ccr.Http.Hosting;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -38,6 +39,7 @@ internal sealed class HttpSupport : IHttpSupport
         services.AddSingleton<IStartupFilter>(provider => new IncomingRequests(() => running(provider) as CcrService));
         CacheBypass.AddTo(services);
         ActionErrors.AddTo(services);
+        DetachedKeyRing.AddTo(services);
     }
 
     public Func<string?>? RouteOf(IServiceProvider container)

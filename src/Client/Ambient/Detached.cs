@@ -1,0 +1,26 @@
+namespace Ccr.Client.Ambient;
+
+/// <summary>
+/// Runs code that serves the whole process, although a transaction happens to call it. Neither the code nor the tasks
+/// and timers that it starts belong to that transaction, or are fenced with its attempt.
+/// </summary>
+internal static class Detached
+{
+    public static T Run<T>(Func<T> code)
+    {
+        WorkPlace place = TransactionContext.Locate();
+        bool isFree = place is WorkPlace.None && RunAttempt.Fence is null && EscapedWrites.Unentered is null;
+        return isFree || place is WorkPlace.CompletedScope ? code() : RunAsync(code).GetAwaiter().GetResult();
+    }
+
+    /// <summary>It completes at once. It is async so that the caller gets its own AsyncLocal values back.</summary>
+    private static async Task<T> RunAsync<T>(Func<T> code)
+    {
+        await Task.CompletedTask.ConfigureAwait(false);
+        RunAttempt.Leave();
+        using (TransactionContext.EnterNothing())
+        {
+            return code();
+        }
+    }
+}
