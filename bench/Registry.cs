@@ -53,6 +53,7 @@ internal static class Registry
         new SnapshotBenchmark(),
         new BusyReadersBenchmark(),
         new EfCoreBenchmark(),
+        new SaveChangesBenchmark(),
         new MixedBenchmark(),
         new OnePhaseBenchmark(),
         new RecoveryBenchmark(),
