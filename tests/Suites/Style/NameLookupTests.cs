@@ -20,7 +20,10 @@ public sealed partial class NameLookupTests
         ["NpgsqlSession"] = 1, // its own generic class
         ["DriverLoader"] = 4, // a factory of the table, or one that an operator names
         ["ContextInterceptors"] = 1, // another instance of a service that EF Core has made
-        ["BranchAwareConnection"] = 1, // the constructors of a service, which EF Core's container needs too
+        ["BranchAwareConnection"] = 4, // the public members of a service that it derives from, and its own field
+        ["RetryingStrategy"] = 1, // its own field in a generated class
+        ["ProviderDataSource"] = 1, // the Invoke of the application's delegate
+        ["DetachedSingletons"] = 1, // the constructors of a singleton, which the container needs too
         ["CheckpointNotice"] = 1, // a function of Ccr's own jacket
         ["Libc"] = 1, // a public function that only glibc has
         ["JitWarmup"] = 3, // Ccr's own methods
