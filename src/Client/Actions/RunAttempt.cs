@@ -56,8 +56,20 @@ internal sealed class RunAttempt(RunAttempt? previous)
     public static RunMembers? MembersOf(Transaction scope) =>
         Ambient.Value is { } attempt && attempt._fence!.IsOf(scope) ? attempt.Members : null;
 
-    /// <summary>Leaves every attempt, for the rest of the calling asynchronous method.</summary>
-    public static void Leave() => Ambient.Value = null;
+    /// <summary>Runs code that belongs to no attempt, and neither do the tasks that it starts.</summary>
+    public static T Outside<T>(Func<T> code)
+    {
+        RunAttempt? current = Ambient.Value;
+        Ambient.Value = null;
+        try
+        {
+            return code();
+        }
+        finally
+        {
+            Ambient.Value = current;
+        }
+    }
 
     /// <summary>Records that a context has begun to track an entity.</summary>
     public void Track(object entity) => LazyInitializer
@@ -84,7 +96,8 @@ internal sealed class RunAttempt(RunAttempt? previous)
     /// <param name="what">The subject of the message: "The OrdersContext".</param>
     public StaleStateException StaleState(string what) => new(
         $"{what} may hold changes of a rolled-back attempt of RunAsync, which a retry would skip or repeat. "
-        + "Nothing was committed. Create the DbContext, and load or create its entities, inside the work.", Failure);
+        + "Nothing was committed. Create the DbContext or clear its ChangeTracker, and then load or create its "
+        + "entities, inside the work.", Failure);
 
     /// <summary>The earlier attempt in which this context or entity was saved, or null.</summary>
     public RunAttempt? SavedEarlier(object key) =>

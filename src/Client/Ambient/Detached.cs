@@ -10,17 +10,14 @@ internal static class Detached
     {
         WorkPlace place = TransactionContext.Locate();
         bool isFree = place is WorkPlace.None && RunAttempt.Fence is null && EscapedWrites.Unentered is null;
-        return isFree || place is WorkPlace.CompletedScope ? code() : RunAsync(code).GetAwaiter().GetResult();
-    }
-
-    /// <summary>It completes at once. It is async so that the caller gets its own AsyncLocal values back.</summary>
-    private static async Task<T> RunAsync<T>(Func<T> code)
-    {
-        await Task.CompletedTask.ConfigureAwait(false);
-        RunAttempt.Leave();
-        using (TransactionContext.EnterNothing())
+        if (isFree || place is WorkPlace.CompletedScope)
         {
             return code();
+        }
+
+        using (TransactionContext.EnterNothing())
+        {
+            return RunAttempt.Outside(code);
         }
     }
 }

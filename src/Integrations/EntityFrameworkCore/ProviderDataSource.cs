@@ -42,7 +42,7 @@ internal static class ProviderDataSource
         {
             ThrowIfMissing(
                 SourceFeatures.Of(given).Where(SourceFeatures.IsAboutTypes), source, "The provider's data source",
-                "/* the same calls */");
+                call: null);
         }
 
         foreach (Type type in enums.Select(static one => (Type)EfCoreNames.EnumType.ValueOf(one)!))
@@ -62,7 +62,7 @@ internal static class ProviderDataSource
         if (EfCoreNames.ConfigureSource.ValueOf(provider) is Delegate configure)
         {
             MethodInfo invoke = configure.GetType().GetMethod(nameof(Action.Invoke))!;
-            CheckCallback(configure, invoke, source, "ConfigureDataSource", "/* the same calls */");
+            CheckCallback(configure, invoke, source, "ConfigureDataSource", call: null);
         }
     }
 
@@ -70,9 +70,9 @@ internal static class ProviderDataSource
     /// <param name="configure">Its method that takes the builder.</param>
     /// <param name="source">Ccr's data source.</param>
     /// <param name="subject">What the program has written.</param>
-    /// <param name="call">What it has to call on the builder of Ccr's data source.</param>
+    /// <param name="call">What it has to call on the builder of Ccr's data source, if that is known.</param>
     private static void CheckCallback(
-        object callback, MethodInfo configure, JoiningDataSource source, string subject, string call)
+        object callback, MethodInfo configure, JoiningDataSource source, string subject, string? call)
     {
         if (Accepted.TryGetValue(callback, out JoiningDataSource? known) && known == source)
         {
@@ -97,15 +97,17 @@ internal static class ProviderDataSource
     }
 
     private static void ThrowIfMissing(
-        IEnumerable<string> wanted, JoiningDataSource source, string subject, string call)
+        IEnumerable<string> wanted, JoiningDataSource source, string subject, string? call)
     {
         string[] missing = [.. wanted.Where(one => !SourceFeatures.Of(source.Database.Source).Contains(one))];
         if (missing.Length > 0)
         {
+            string?[] calls = call is null ? [.. missing.Select(SourceFeatures.CallFor)] : [call];
+            string body = calls.Contains(null) ? "{ /* the same calls */ }" : $"source.{string.Join('.', calls)}";
             throw new InvalidOperationException(
                 $"{subject} would have no effect, because UseCcr takes its connections from Ccr's data source. That "
                 + $"source lacks {string.Join(", ", missing)}. In AddCcr, write "
-                + $"AddPostgreSql(\"{source.Database.Name}\", configure: source => source.{call}).");
+                + $"AddPostgreSql(\"{source.Database.Name}\", configure: source => {body}).");
         }
     }
 }

@@ -93,13 +93,8 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
         }
 
         setup.Tenants?.Start(Manager);
-        CcrClientOptions options = new()
-        {
-            Program = setup.Program,
-            Application = setup.Settings.Application,
-            LoggerFactory = setup.Loggers,
-            Time = Time,
-        };
+        CcrClientOptions options = new() { Program = setup.Program, LoggerFactory = setup.Loggers, Time = Time };
+        options = options with { Application = setup.Settings.Application };
         Client = Keep(Replica is not null
             ? CcrClient.Of(Replica, Layout.ManagerSocket, options)
             : await CcrClient.ConnectAsync(Layout.ManagerSocket, options, cancellation).ConfigureAwait(false));

@@ -21,7 +21,7 @@ public sealed class ExistingApplicationTests(Server server) : IAsyncDisposable
 {
     private static readonly Dictionary<string, Action<NpgsqlDataSourceBuilder>> Calls = new()
     {
-        ["JsonDynamic"] = source => source.EnableDynamicJson(),
+        ["EnableDynamicJson"] = source => source.EnableDynamicJson(),
         ["ConfigureJsonOptions"] = source => source.ConfigureJsonOptions(new JsonSerializerOptions()),
         ["DayOfWeek"] = source => source.MapEnum<DayOfWeek>("day"),
         ["CommandFilter"] = source => source.ConfigureTracing(tracing => tracing.ConfigureCommandFilter(_ => false)),
@@ -155,7 +155,7 @@ public sealed class ExistingApplicationTests(Server server) : IAsyncDisposable
 
         Exception? error = await Record.ExceptionAsync(() => _shop.Orders().SellAsync());
 
-        Assert.Matches(isInCcr ? "^$" : $"{name}.*AddPostgreSql\\(\"orders\", configure:", error?.Message ?? "");
+        Assert.Matches(isInCcr ? "^$" : $"(?=.*{name}).*AddPostgreSql\\(\"orders\", configure:", error?.Message ?? "");
     }
 
     [Theory]
@@ -165,10 +165,13 @@ public sealed class ExistingApplicationTests(Server server) : IAsyncDisposable
     {
         await _shop.StartAsync(options =>
         {
-            options.UseNpgsql(npgsql => _ = isPlugin ? npgsql : npgsql.MapEnum<DayOfWeek>("day"));
             if (isPlugin)
             {
                 ((IDbContextOptionsBuilderInfrastructure)options).AddOrUpdateExtension(new PluginExtension());
+            }
+            else
+            {
+                options.UseNpgsql(npgsql => npgsql.MapEnum<DayOfWeek>("day"));
             }
         });
 

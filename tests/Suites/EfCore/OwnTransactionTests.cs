@@ -218,6 +218,100 @@ public sealed class OwnTransactionTests(Server server) : IAsyncLifetime
         Assert.Contains("an entity from before the work has a change", error.Message);
     }
 
+    [Fact]
+    public async Task A_retry_is_rejected_if_the_failed_attempt_may_have_added_to_an_older_entity()
+    {
+        await using Library library = new(Options());
+        Author older = await library.Authors.SingleAsync(one => one.Id == 1);
+
+        await Assert.ThrowsAnyAsync<InvalidOperationException>(() => _shop.Ccr.RunAsync(async cancel =>
+        {
+            older.Books.Add(new Book { Title = "once" });
+            await library.Database.ExecuteSqlRawAsync(older.Books.Count == 1 ? Conflict : "SELECT 1", cancel);
+            await library.SaveChangesAsync(cancel);
+        }));
+
+        Assert.Equal("", await AskAsync("title", "books"));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_start_that_a_savepoint_has_undone_is_repeated(bool staysOpen)
+    {
+        EventRecorder recorder = new();
+        await using Library library = new(Options(recorder));
+
+        await _shop.Ccr.RunAsync(async cancel =>
+        {
+            await Assert.ThrowsAsync<FormatException>(() => _shop.Ccr.RunInSavepointAsync(
+                async _ =>
+                {
+                    await (staysOpen ? library.Database.OpenConnectionAsync(cancel) : library.Books.CountAsync(cancel));
+                    throw new FormatException();
+                },
+                cancel));
+            await library.Books.CountAsync(cancel);
+        });
+
+        Assert.Equal(["Started", "RolledBack", "Started", "Committing", "Committed"], recorder.Events);
+        Assert.Equal("0 entities,started", await AskAsync("text", "notes"));
+    }
+
+    [Fact]
+    public async Task A_context_gets_Committing_if_it_has_only_tracked_and_not_if_it_has_rolled_everything_back()
+    {
+        EventRecorder ofTracking = new(), ofAbandoned = new();
+        await using Library tracking = new(Options(ofTracking));
+
+        await _shop.Ccr.RunAsync(async cancel =>
+        {
+            tracking.Add(new Book());
+            await using Library abandoned = new(Options(ofAbandoned));
+            await using IDbContextTransaction own = await abandoned.Database.BeginTransactionAsync(cancel);
+            abandoned.Add(new Book());
+        });
+
+        Assert.Equal(["Started", "Committing", "Committed"], ofTracking.Events);
+        Assert.Equal(["Started", "SavepointAsync", "RolledBack"], ofAbandoned.Events);
+    }
+
+    [Fact]
+    public async Task A_context_can_use_the_transaction_of_another()
+    {
+        await using Library first = new(Options()), second = new(Options());
+
+        await _shop.Ccr.RunAsync(async cancel =>
+        {
+            await second.Database.UseTransactionAsync(first.Database.CurrentTransaction!.GetDbTransaction(), cancel);
+            await AddAsync(second, "shared");
+        });
+
+        Assert.Equal("shared", await AskAsync("title", "books"));
+    }
+
+    [Fact]
+    public async Task A_lazy_load_that_was_undone_is_repeated()
+    {
+        await _shop.RunAsync("""
+            CREATE TABLE "Shelf" AS SELECT 1 AS "Id", NULL::int AS "ShelfId" UNION SELECT 2, 1 UNION SELECT 3, 1
+            """);
+        await using Shelves shelves =
+            new(new DbContextOptionsBuilder().UseNpgsql().UseCcr(_shop.Ccr.Database("orders")).Options);
+        Shelf older = await shelves.Set<Shelf>().SingleAsync(one => one.Id == 1);
+        List<int> counts = [];
+
+        await _shop.Ccr.RunAsync(async cancel =>
+        {
+            await Assert.ThrowsAsync<FormatException>(() => _shop.Ccr.RunInSavepointAsync(
+                _ => throw new FormatException($"{older.Parts.Count}"), cancel));
+            counts.Add(older.Parts.Count);
+            await shelves.Database.ExecuteSqlRawAsync(counts.Count == 1 ? Conflict : "SELECT 1", cancel);
+        });
+
+        Assert.Equal([2, 2], counts);
+    }
+
     private static Task<int> AddAsync(Library library, string title)
     {
         library.Add(new Book { AuthorId = 1, Title = title });
@@ -239,6 +333,20 @@ public sealed class OwnTransactionTests(Server server) : IAsyncLifetime
 
     private Task<string> AskAsync(string column, string table) => server.Cluster.ScalarAsync(
         $"SELECT coalesce(string_agg({column}, ',' ORDER BY {column}), '') FROM {table}", _shop.NameOf("orders"));
+
+    private sealed class Shelf(ILazyLoader lazyLoader)
+    {
+        private List<Shelf>? _parts = [];
+
+        public int Id { get; set; }
+
+        public List<Shelf> Parts => lazyLoader.Load(this, ref _parts)!;
+    }
+
+    private sealed class Shelves(DbContextOptions options) : DbContext(options)
+    {
+        protected override void OnModelCreating(ModelBuilder modelBuilder) => modelBuilder.Entity<Shelf>();
+    }
 
     private sealed class Vetoing : DbTransactionInterceptor
     {

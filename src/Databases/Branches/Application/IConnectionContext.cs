@@ -13,6 +13,6 @@ internal interface IConnectionContext
     /// <summary>The RunAsync that the context works in, if the running code has lost the flow of that work.</summary>
     RunMembers? LostRun { get; }
 
-    /// <summary>Called each time that the connection has been opened in a transaction.</summary>
-    Task JoinedAsync(bool blocks, CancellationToken cancellation);
+    /// <summary>Called when the connection has been opened in a transaction, and before each statement there.</summary>
+    Task UsesAsync(bool blocks, CancellationToken cancellation);
 }

@@ -74,7 +74,7 @@ internal partial class JoiningConnection
 
         try
         {
-            await Context.JoinedAsync(blocks, cancellation).ConfigureAwait(false);
+            await Context.UsesAsync(blocks, cancellation).ConfigureAwait(false);
             return true;
         }
         catch
@@ -82,6 +82,18 @@ internal partial class JoiningConnection
             CloseSession();
             throw;
         }
+    }
+
+    /// <summary>The connection of a context with a transaction is always open, so programs do not open it.</summary>
+    private void UseForContext()
+    {
+        if (IsOpen)
+        {
+            Blocking.Run(TellContextAsync(blocks: true, CancellationToken.None));
+            return;
+        }
+
+        Open();
     }
 
     private bool IsOtherUser(string? text) => text is not null && text == OtherUser;

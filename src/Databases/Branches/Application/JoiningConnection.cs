@@ -98,7 +98,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
     {
         DbConnection alone = database.Source.CreateConnection();
         return NpgsqlNames.ConnectionType.IsNameOf(alone.GetType())
-            ? new Ccr.Databases.UseOpenNpgsql.NpgsqlConnection(database, alone, shownString)
+            ? new Ccr.Databases.Branches.UseOpenNpgsql.NpgsqlConnection(database, alone, shownString)
             : new JoiningConnection(database, alone, shownString);
     }
 
@@ -305,9 +305,9 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
     /// </summary>
     internal XaConnection? BranchForWork()
     {
-        if (!IsOpen && Context is { HasTransaction: true })
+        if (Context is { HasTransaction: true })
         {
-            Open(); // the connection of a context with a transaction is always open, so programs do not open it
+            UseForContext();
         }
 
         if (_joined is { } joined)

@@ -312,7 +312,7 @@ public class XaConnection : DbConnection, IStatementOwner
 
     internal static XaConnection Of(XaBranch branch, DbConnection inner, TimeProvider time) =>
         NpgsqlNames.ConnectionType.IsNameOf(inner.GetType())
-            ? new Ccr.Databases.UseOpenNpgsql.InBranch.NpgsqlConnection(branch, inner, time)
+            ? new Ccr.Databases.Branches.UseOpenNpgsql.InBranch.NpgsqlConnection(branch, inner, time)
             : new XaConnection(branch, inner, time);
 
     /// <summary>EF Core's provider for MySQL adds switches that it needs. Other values may be secrets.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Data.Common;
 using System.Reflection;
 using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
@@ -66,6 +67,15 @@ internal static class BranchAwareConnection
         ContextRuns? runs, IsolationLevel level, CancellationToken cancellation) =>
         runs?.TryBeginAsync(level, blocks: false, cancellation);
 
+    /// <summary>Called by the generated UseTransaction, which calls the provider's if this returns null.</summary>
+    internal static IDbContextTransaction? Use(ContextRuns? runs, DbTransaction? transaction, Guid _) =>
+        runs?.TryUse(transaction);
+
+    /// <inheritdoc cref="Use"/>
+    internal static Task<IDbContextTransaction>? UseAsync(
+        ContextRuns? runs, DbTransaction? transaction, Guid id, CancellationToken _) =>
+        Use(runs, transaction, id) is { } own ? Task.FromResult(own) : null;
+
     private static Type Derive(Type parent, MethodInfo getter)
     {
         TypeBuilder type = AssemblyBuilder
@@ -80,6 +90,8 @@ internal static class BranchAwareConnection
         FilterResult(type, runs, current, Current);
         AskFirst(type, runs, nameof(IRelationalConnection.BeginTransaction), Begin);
         AskFirst(type, runs, nameof(IRelationalConnection.BeginTransactionAsync), BeginAsync);
+        AskFirst(type, runs, nameof(IRelationalConnection.UseTransaction), Use);
+        AskFirst(type, runs, nameof(IRelationalConnection.UseTransactionAsync), UseAsync);
         return type.CreateType();
     }
 

@@ -43,6 +43,16 @@ internal static class SourceFeatures
         || feature.StartsWith(Mappings, StringComparison.Ordinal)
         || feature.StartsWith(Types, StringComparison.Ordinal);
 
+    /// <summary>The call of NpgsqlDataSourceBuilder that gives a feature, or null if that is not known.</summary>
+    public static string? CallFor(string feature) => feature switch
+    {
+        $"{Mappings}JsonDynamic" => "EnableDynamicJson()",
+        $"{Mappings}TupledRecord" => "EnableRecordsAsTuples()",
+        $"{Mappings}Unmapped" => "EnableUnmappedTypes()",
+        Json => $"{Json}(/* the same options */)",
+        _ => null,
+    };
+
     /// <summary>True if a source has MapEnum for an enum, or EnableUnmappedTypes.</summary>
     public static bool Maps(DbDataSource source, Type type) =>
         Of(source).Contains($"{Types}{type}") || Of(source).Contains($"{Mappings}Unmapped");

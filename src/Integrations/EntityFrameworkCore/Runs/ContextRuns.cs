@@ -55,7 +55,9 @@ internal sealed class ContextRuns(IServiceProvider context) : IConnectionContext
     /// own transaction in the same way.
     /// </summary>
     private ImplicitTransaction? Held =>
-        _latest?.Open is { HasStarted: true } open && RunMembers.IsWithoutFlow ? open : null;
+        _latest?.Open is { HasWorked: true } open && RunMembers.IsWithoutFlow ? In(open.Run) : null;
+
+    private ContextTracker Tracker => field ??= context.GetRequiredService<ContextTracker>();
 
     private ImplicitTransaction? Implicit => RunMembers.Current is { } run && IsManaged ? In(run) : Held;
 
@@ -76,11 +78,20 @@ internal sealed class ContextRuns(IServiceProvider context) : IConnectionContext
 
     public Task CloseAsync(bool blocks) => blocks ? Task.FromResult(Connection.Close()) : Connection.CloseAsync();
 
-    public Task JoinedAsync(bool blocks, CancellationToken cancellation)
+    public Task UsesAsync(bool blocks, CancellationToken cancellation)
     {
-        context.GetRequiredService<ContextTracker>().OnUse(context);
-        return Implicit is { HasStarted: false } own ? own.StartAsync(blocks, cancellation) : Task.CompletedTask;
+        Tracker.OnUse();
+        return Implicit?.UseAsync(blocks, cancellation) ?? Task.CompletedTask;
     }
+
+    /// <summary>Called when the context first tracks an entity in a transaction.</summary>
+    public void Tracks() => Implicit?.HasTracked = true;
+
+    /// <summary>
+    /// Returns null if EF Core has to use the transaction. Another context's implicit one needs no sharing.
+    /// </summary>
+    public IDbContextTransaction? TryUse(DbTransaction? transaction) =>
+        transaction is RunTransaction { Connection: not null } ? CurrentTransaction : null;
 
     /// <summary>Ends the context's part in each RunAsync whose work still runs.</summary>
     public async Task DisposingAsync()
@@ -125,9 +136,9 @@ internal sealed class ContextRuns(IServiceProvider context) : IConnectionContext
             own = own.Outer;
         }
 
-        if (own is null)
+        if (own is null or { WasUndone: true })
         {
-            _latest = own = new ImplicitTransaction(this, run, _latest?.Open);
+            _latest = own = new ImplicitTransaction(this, run, _latest?.Open) { Replaced = own };
             run.Add(own);
         }
 

@@ -44,13 +44,15 @@ internal abstract class ContextTransaction(ContextRuns context)
         Blocking.Run(StepAsync(SavepointStep.RollBack, Done(() => Instance.Rollback(name)), name, blocks: true));
 
     public Task RollbackToSavepointAsync(string name, CancellationToken cancellationToken = default) => StepAsync(
-        SavepointStep.RollBack, () => Instance.RollbackAsync(name, CancellationToken.None), name, blocks: false);
+        SavepointStep.RollBack, () => Instance.RollbackAsync(name, CancellationToken.None), name, blocks: false,
+        CancellationToken.None);
 
     public void ReleaseSavepoint(string name) =>
         Blocking.Run(StepAsync(SavepointStep.Release, Done(() => Instance.Release(name)), name, blocks: true));
 
     public Task ReleaseSavepointAsync(string name, CancellationToken cancellationToken = default) => StepAsync(
-        SavepointStep.Release, () => Instance.ReleaseAsync(name, CancellationToken.None), name, blocks: false);
+        SavepointStep.Release, () => Instance.ReleaseAsync(name, CancellationToken.None), name, blocks: false,
+        CancellationToken.None);
 
     /// <summary>Gives a synchronous operation the form of an asynchronous one.</summary>
     protected static Func<Task> Done(Action operation) => () =>

@@ -22,7 +22,8 @@ internal sealed class ImplicitTransaction(ContextRuns context, RunMembers run, I
     private readonly DbContext _owner = context.Connection.Context;
     private DateTimeOffset? _committingSince;
     private Exception? _failureAtDisposal;
-    private (Savepoint? Start, Savepoint? Disposal) _savepoints;
+    private Savepoint? _startedIn;
+    private bool _hasEnded;
     private volatile bool _isDisposed;
 
     public override Guid TransactionId { get; } = Guid.NewGuid();
@@ -32,6 +33,24 @@ internal sealed class ImplicitTransaction(ContextRuns context, RunMembers run, I
     public RunMembers Run => run;
 
     public bool HasStarted { get; private set; }
+
+    /// <summary>True once the context has tracked an entity in the work.</summary>
+    public bool HasTracked { get; set; }
+
+    /// <summary>True while all that the context has done is in nested transactions which were rolled back.</summary>
+    public bool IsAbandoned { get; set; }
+
+    /// <summary>
+    /// True if it has started in the work of a savepoint that was rolled back. That has also undone what the
+    /// interceptors did at the start, such as SET LOCAL, so the context's next use starts another transaction.
+    /// </summary>
+    public bool WasUndone => _startedIn is { IsUndone: true };
+
+    /// <summary>The context's earlier transaction in this work, which was undone.</summary>
+    public ImplicitTransaction? Replaced { get; init; }
+
+    /// <summary>False if it was only looked at, as EF Core does when the context returns to its pool.</summary>
+    public bool HasWorked => HasStarted || HasTracked || Replaced is not null;
 
     public NestedTransaction? Nested { get; set; }
 
@@ -45,34 +64,23 @@ internal sealed class ImplicitTransaction(ContextRuns context, RunMembers run, I
     /// </summary>
     private bool IsPooled { get; } = context.Connection.Context.ContextId.Lease > 0;
 
-    public async Task StartAsync(bool blocks, CancellationToken cancellation)
+    /// <summary>Called before each statement. The first one starts the transaction.</summary>
+    public Task UseAsync(bool blocks, CancellationToken cancellation)
     {
-        if (HasStarted)
-        {
-            return;
-        }
-
-        (HasStarted, _savepoints.Start) = (true, Savepoint.Current);
-        try
-        {
-            await Context.Events.StartAsync(Subject, blocks, cancellation).ConfigureAwait(false);
-        }
-        catch
-        {
-            HasStarted = false;
-            throw;
-        }
+        IsAbandoned = false;
+        return HasStarted ? Task.CompletedTask : StartAsync(blocks, cancellation);
     }
 
     public async Task BeforeCommitAsync(CancellationToken cancellation)
     {
-        if (_failureAtDisposal is { } failure && !WasUndone())
+        if (_failureAtDisposal is { } failure && !WasUndone)
         {
             ExceptionDispatchInfo.Throw(failure);
         }
 
         if (!_isDisposed)
         {
+            await StartIfTrackingAsync(cancellation).ConfigureAwait(false);
             await CommittingAsync(cancellation).ConfigureAwait(false);
         }
 
@@ -90,7 +98,6 @@ internal sealed class ImplicitTransaction(ContextRuns context, RunMembers run, I
     /// </summary>
     public async Task DisposingAsync()
     {
-        _savepoints.Disposal = Savepoint.Current;
         try
         {
             Func<Task> raise = () => CommittingAsync(CancellationToken.None);
@@ -107,7 +114,7 @@ internal sealed class ImplicitTransaction(ContextRuns context, RunMembers run, I
 
     public async Task EndedAsync(RunOutcome outcome)
     {
-        if (!HasStarted)
+        if (!HasStarted || Interlocked.Exchange(ref _hasEnded, true))
         {
             return;
         }
@@ -122,7 +129,7 @@ internal sealed class ImplicitTransaction(ContextRuns context, RunMembers run, I
                 await Nested.DisposeAsync().ConfigureAwait(false);
             }
 
-            await RaiseAsync(WasUndone() ? outcome with { HasCommitted = false } : outcome, subject)
+            await RaiseAsync(WasUndone || IsAbandoned ? outcome with { HasCommitted = false } : outcome, subject)
                 .ConfigureAwait(false);
         }
         catch (Exception e)
@@ -145,7 +152,7 @@ internal sealed class ImplicitTransaction(ContextRuns context, RunMembers run, I
         bool mustRelease = name == RunTransaction.SaveName && step != SavepointStep.RollBack;
         try
         {
-            await StartAsync(blocks, cancellation).ConfigureAwait(false);
+            await UseAsync(blocks, cancellation).ConfigureAwait(false);
             await base.StepAsync(step, operation, name, blocks, cancellation).ConfigureAwait(false);
             mustRelease &= step == SavepointStep.Release;
         }
@@ -161,8 +168,36 @@ internal sealed class ImplicitTransaction(ContextRuns context, RunMembers run, I
         }
     }
 
-    /// <summary>True if the context has lived only in the work of a savepoint that was rolled back.</summary>
-    private bool WasUndone() => _savepoints is ({ IsUndone: true }, { IsUndone: true });
+    private async Task StartAsync(bool blocks, CancellationToken cancellation)
+    {
+        Savepoint.Current?.ThrowIfUndone();
+        if (Replaced is { } undone)
+        {
+            await undone.EndedAsync(new RunOutcome(HasCommitted: false, Error: null, IsAwaited: true))
+                .ConfigureAwait(false);
+        }
+
+        (HasStarted, _startedIn) = (true, Savepoint.Current);
+        try
+        {
+            await Context.Events.StartAsync(Subject, blocks, cancellation).ConfigureAwait(false);
+        }
+        catch
+        {
+            (HasStarted, _startedIn) = (false, null);
+            throw;
+        }
+    }
+
+    /// <summary>A work that has only added entities may leave their save to an interceptor.</summary>
+    private async Task StartIfTrackingAsync(CancellationToken cancellation)
+    {
+        if (HasTracked && !HasStarted && Context.Events.HasInterceptor)
+        {
+            await Context.OpenAsync(blocks: false, cancellation).ConfigureAwait(false);
+            await Context.CloseAsync(blocks: false).ConfigureAwait(false);
+        }
+    }
 
     private async Task CommittingAsync(CancellationToken cancellation)
     {
@@ -171,7 +206,7 @@ internal sealed class ImplicitTransaction(ContextRuns context, RunMembers run, I
             await Nested.DisposeAsync().ConfigureAwait(false); // it was never committed
         }
 
-        if (!HasStarted || _committingSince is not null || _transaction.IsRolledBack)
+        if (!HasStarted || WasUndone || IsAbandoned || _committingSince is not null || _transaction.IsRolledBack)
         {
             return;
         }

@@ -11,30 +11,40 @@ namespace Ccr.EntityFrameworkCore.Runs;
 internal sealed class NestedTransaction(ContextRuns context, ImplicitTransaction outer, DbTransaction savepoint)
     : ContextTransaction(context)
 {
-    private bool _isOver;
+    private bool _isOver, _isCommitted;
 
     public override Guid TransactionId => outer.TransactionId;
 
     public override DbTransaction Instance => savepoint;
 
+    /// <summary>
+    /// True if the context has done nothing else in the work. Its rollback then leaves nothing to commit.
+    /// </summary>
+    private bool IsAlone { get; init; }
+
     public static async Task<IDbContextTransaction> BeginAsync(
         ContextRuns context, ImplicitTransaction outer, IsolationLevel level, bool blocks, CancellationToken cancel)
     {
+        bool isAlone = !outer.HasStarted || outer.IsAbandoned;
         await context.OpenAsync(blocks, cancel).ConfigureAwait(false);
         DbConnection connection = context.Connection.DbConnection;
         DbTransaction? begun = null;
         try
         {
-            await outer.StartAsync(blocks, cancel).ConfigureAwait(false);
+            await outer.UseAsync(blocks, cancel).ConfigureAwait(false);
             EventSubject subject = new(context.Connection, outer.Instance, outer.TransactionId);
             await SavepointStep.Create.RunAsync(context.Events, subject, BeginAsync, blocks, cancel)
                 .ConfigureAwait(false);
             await BeginAsync().ConfigureAwait(false); // an interceptor may have suppressed it
-            return outer.Nested = new NestedTransaction(context, outer, begun!);
+            return outer.Nested = new NestedTransaction(context, outer, begun!) { IsAlone = isAlone };
         }
         catch
         {
-            await (begun?.DisposeAsync() ?? default).ConfigureAwait(false);
+            if (begun is not null)
+            {
+                await begun.DisposeAsync().ConfigureAwait(false);
+            }
+
             await context.CloseAsync(blocks).ConfigureAwait(false);
             throw;
         }
@@ -66,6 +76,7 @@ internal sealed class NestedTransaction(ContextRuns context, ImplicitTransaction
         finally
         {
             await Context.CloseAsync(blocks).ConfigureAwait(false);
+            outer.IsAbandoned = IsAlone && !_isCommitted;
         }
     }
 
@@ -80,6 +91,7 @@ internal sealed class NestedTransaction(ContextRuns context, ImplicitTransaction
         await step.RunAsync(Context.Events, Subject, EndOnceAsync, blocks, CancellationToken.None)
             .ConfigureAwait(false);
         await EndOnceAsync().ConfigureAwait(false); // an interceptor may have suppressed it
+        _isCommitted = step == SavepointStep.Release;
         await DisposeAsync(blocks).ConfigureAwait(false);
 
         Task EndOnceAsync() => Interlocked.Exchange(ref hasEnded, true) ? Task.CompletedTask : end();

@@ -26,6 +26,8 @@ internal sealed class TransactionEvents(IServiceProvider context)
     public IDiagnosticsLogger<DbLoggerCategory.Database.Transaction> Logger { get; } =
         context.GetRequiredService<IDiagnosticsLogger<DbLoggerCategory.Database.Transaction>>();
 
+    public bool HasInterceptor => _implemented.Count > 0;
+
     /// <summary>Raises TransactionStarting and TransactionStarted.</summary>
     public async Task StartAsync(EventSubject subject, bool blocks, CancellationToken cancellation)
     {
@@ -86,9 +88,15 @@ internal sealed class TransactionEvents(IServiceProvider context)
     {
         (IRelationalConnection connection, DbTransaction transaction, Guid id) = subject;
         DateTimeOffset now = DateTimeOffset.UtcNow;
-        _ = IsSynchronous(nameof(IDbTransactionInterceptor.TransactionRollingBack))
-            ? Logger.TransactionRollingBack(connection, transaction, id, now)
-            : await Logger.TransactionRollingBackAsync(connection, transaction, id, now).ConfigureAwait(false);
+        if (IsSynchronous(nameof(IDbTransactionInterceptor.TransactionRollingBack)))
+        {
+            Logger.TransactionRollingBack(connection, transaction, id, now);
+        }
+        else
+        {
+            await Logger.TransactionRollingBackAsync(connection, transaction, id, now).ConfigureAwait(false);
+        }
+
         if (IsSynchronous(nameof(IDbTransactionInterceptor.TransactionRolledBack)))
         {
             Logger.TransactionRolledBack(connection, transaction, id, now, TimeSpan.Zero);
@@ -123,7 +131,7 @@ internal sealed class TransactionEvents(IServiceProvider context)
                 .Select(method => method.Name.Split('.')[^1])]);
 
     private bool IsSynchronous(string name, bool blocks = false) =>
-        _implemented.Count > 0 && _implemented.Contains(name) != _implemented.Contains($"{name}Async")
+        HasInterceptor && _implemented.Contains(name) != _implemented.Contains($"{name}Async")
             ? _implemented.Contains(name)
             : blocks;
 }

@@ -47,13 +47,13 @@ internal sealed class AttemptChanges
             CheckAttached(entry);
         }
 
-        if (before == EntityState.Detached)
+        if (before != EntityState.Detached)
         {
-            return;
+            Attempt.Saved.TryAdd(entry.Entity, null);
         }
 
-        Attempt.Saved.TryAdd(entry.Entity, null);
-        if (_hasUnseenChanges && _changes.HasChangedOlder)
+        if (_hasUnseenChanges
+            && (_changes.HasChangedOlder || (_changes.HadNewLink && entry.EntityState == EntityState.Added)))
         {
             // If this event comes from the end of SaveChanges, the stale change has just been saved.
             StaleStateException error = OlderEntities(Attempt.Previous!);

@@ -35,6 +35,9 @@ internal sealed class ChangesSince
             && entries.Entries.Any(one => one != tracking && UnsavedChanges.AreInNavigations(one));
     }
 
+    /// <inheritdoc cref="_hadNewLink"/>
+    public bool HadNewLink => _hadNewLink;
+
     public bool HasChangedOlder { get; private set; }
 
     /// <summary>True if no entity has changed its state.</summary>

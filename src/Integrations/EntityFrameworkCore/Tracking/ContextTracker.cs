@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Ccr.Client;
+using Ccr.EntityFrameworkCore.Runs;
 using Ccr.EntityFrameworkCore.Tracking;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.ChangeTracking.Internal;
@@ -10,7 +11,7 @@ namespace Ccr.EntityFrameworkCore;
 
 /// <summary>Adds a context to each transaction and each attempt of RunAsync that uses it.</summary>
 [SuppressMessage("Usage", "EF1001", Justification = "The public events cannot be subscribed to from the options.")]
-internal sealed class ContextTracker : LocalViewListener, IResettableService, IDisposable
+internal sealed class ContextTracker(IServiceProvider services) : LocalViewListener, IResettableService, IDisposable
 {
     /// <summary>The last attempt, and the outer attempts that still run. An inner one may be under Suppress.</summary>
     private readonly List<AttemptChanges> _attempts = [];
@@ -20,20 +21,22 @@ internal sealed class ContextTracker : LocalViewListener, IResettableService, ID
     /// <summary>Changes when the context is disposed of, or returns to its pool.</summary>
     public object Lease { get; private set; } = new();
 
-    public static void AddTo(IServiceCollection services)
+    private IStateManager Entries => field ??= services.GetRequiredService<IStateManager>();
+
+    public static void AddTo(IServiceCollection all)
     {
-        services.AddScoped<ContextTracker>();
-        services.Insert(0, ServiceDescriptor.Scoped<IResettableService>( // before EF Core forgets the entities
+        all.AddScoped<ContextTracker>();
+        all.Insert(0, ServiceDescriptor.Scoped<IResettableService>( // before EF Core forgets the entities
             static context => context.GetRequiredService<ContextTracker>()));
-        services.AddScoped<ILocalViewListener>(static context => context.GetRequiredService<ContextTracker>());
+        all.AddScoped<ILocalViewListener>(static context => context.GetRequiredService<ContextTracker>());
     }
 
-    /// <summary>Called when the context opens its connection in a transaction.</summary>
-    public void OnUse(IServiceProvider context)
+    /// <summary>Called when the context uses its connection in a transaction.</summary>
+    public void OnUse()
     {
         if (RunAttempt.Current is not null)
         {
-            JoinAttempt(context.GetRequiredService<IStateManager>(), tracking: null);
+            JoinAttempt(Entries, tracking: null);
         }
     }
 
@@ -150,6 +153,7 @@ internal sealed class ContextTracker : LocalViewListener, IResettableService, ID
 
         if (_last?.Unit != unit)
         {
+            services.GetRequiredService<ContextRuns>().Tracks();
             ContextChanges joining = new(this, entries, unit);
             _last = unit.GetOrAdd(Lease, joining);
             if (_last == joining && unit.LinesAfterRollback is { } lines)

@@ -115,5 +115,14 @@ internal sealed class EntrySnapshot
         }
 
         Array.ForEach(_loaded, name => publicEntry.Navigation(name).IsLoaded = true);
+
+        // A lazy loader keeps its own record of what it has loaded, which outlives the entry.
+        foreach (INavigationBase navigation in ObjectSnapshot.NavigationsOf(_type).Where(inner.IsLoaded))
+        {
+            if (!_loaded.Contains(navigation.Name) && (navigation.IsCollection || inner[navigation] is null))
+            {
+                inner.SetIsLoaded(navigation, loaded: false);
+            }
+        }
     }
 }

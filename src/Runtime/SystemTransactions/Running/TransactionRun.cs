@@ -77,6 +77,7 @@ internal sealed class TransactionRun(
             throw new CcrRefusedException(outside); // the work has caught it, and this commit would not ask Ccr
         }
 
+        using EnlistedReaders? readers = await scope.TakeReadersAsync().ConfigureAwait(false);
         bool isLeftToDriver = !scope.IsEnlisted && EnlistedDrivers.MayCommitInOnePhase(transaction);
         try
         {
@@ -94,6 +95,7 @@ internal sealed class TransactionRun(
             }
 
             transaction.EndCommit(commit);
+            readers?.Commit();
         }
         catch (TransactionException e) when (TransientErrors.CausesOf(e).FirstOrDefault(
             static inner => inner is not TransactionException) is CcrException cause)
@@ -113,6 +115,16 @@ internal sealed class TransactionRun(
         catch (TransactionAbortedException e) when (scope.DriverExplanation is { } explanation)
         {
             throw new TransactionAbortedException(explanation, e.InnerException);
+        }
+    }
+
+    /// <summary>Tells the watch of a driver's error, which may have bypassed Ccr.</summary>
+    private static void NoteDriverError(Exception error, AtomicAction? action)
+    {
+        if (error is not OperationCanceledException
+            && TransientErrors.CausesOf(error).FirstOrDefault(static cause => cause is DbException) is { } driverError)
+        {
+            action?.State.Watch?.Note("", driverError);
         }
     }
 
@@ -169,12 +181,7 @@ internal sealed class TransactionRun(
             _watch = scope.Action.State.Watch;
             _watch?.IsRetried = true;
             await WorkAsync(transaction, scope, fence).ConfigureAwait(false);
-            using (EnlistedReaders? readers = await scope.TakeReadersAsync().ConfigureAwait(false))
-            {
-                await CommitAsync(transaction, scope).ConfigureAwait(false);
-                readers?.Commit();
-            }
-
+            await CommitAsync(transaction, scope).ConfigureAwait(false);
             fence.End(hasCommitted: true);
             UnitOfWork.WarnOfUnsaved(transaction.TransactionInformation, owner.Lines);
             RetryBudget.NoteCommit(scope.Action);
@@ -185,12 +192,7 @@ internal sealed class TransactionRun(
         {
             fence.End(hasCommitted: false);
             attempt.Failure = e;
-            if (e is not OperationCanceledException
-                && TransientErrors.CausesOf(e).FirstOrDefault(static cause => cause is DbException) is { } driverError)
-            {
-                scope?.Action.State.Watch?.Note("", driverError); // the error may have bypassed Ccr
-            }
-
+            NoteDriverError(e, scope?.Action);
             _wasVictim |= scope is { Action.IsVictim: true };
             await WaitForServiceReasonAsync(e, scope?.Action).ConfigureAwait(false);
             FailedAttempt facts = FactsOf(e, scope?.Action); // the rollback replaces the action's reason

@@ -35,7 +35,11 @@ internal sealed class Comparison(
         return library.Database.CreateExecutionStrategy().ExecuteAsync(async () =>
         {
             library.ChangeTracker.Clear();
-            await (isValidated ? library.Authors.SingleAsync(one => one.Id == 1) : Task.CompletedTask);
+            if (isValidated)
+            {
+                await library.Authors.SingleAsync(one => one.Id == 1);
+            }
+
             await using IDbContextTransaction transaction = await library.Database.BeginTransactionAsync();
             try
             {
@@ -58,7 +62,11 @@ internal sealed class Comparison(
         EventRecorder recorder = new();
         DbContextOptionsBuilder options = provider(new()).AddInterceptors(recorder);
         await using Library library = new((usesCcr ? options.UseCcr(ccr.Database("library")) : options).Options);
-        await (seed % 2 == 0 ? library.Authors.SingleAsync(one => one.Id == 1) : Task.CompletedTask);
+        if (seed % 2 == 0)
+        {
+            await library.Authors.SingleAsync(one => one.Id == 1); // as a validator does
+        }
+
         List<string> results = [];
         int attempts = 0;
 

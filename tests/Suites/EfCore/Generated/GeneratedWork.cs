@@ -154,7 +154,11 @@ internal sealed class GeneratedWork(Library library, int seed, bool nests, strin
         IDbContextTransaction outer = library.Database.CurrentTransaction!;
         string name = Name;
         await using IDbContextTransaction? nested = nests ? await library.Database.BeginTransactionAsync() : null;
-        await (nests ? Task.CompletedTask : outer.CreateSavepointAsync(name));
+        if (nested is null)
+        {
+            await outer.CreateSavepointAsync(name);
+        }
+
         _isNested = true;
         await StepsAsync(2);
         _isNested = false;

@@ -1,7 +1,7 @@
 using System.Data.Common;
 using Ccr.Resources.Xa;
 
-namespace Ccr.Databases.UseOpenNpgsql;
+namespace Ccr.Databases.Branches.UseOpenNpgsql;
 
 /// <summary>
 /// Ccr's connection to PostgreSQL. Dapper passes a list as an array, for "= ANY(@list)", only to a class of this name.
