@@ -9,6 +9,7 @@ internal sealed class SimulatedProcess(string name)
     public static readonly (string Assembly, string Type, string Field)[] Statics =
     [
         ("Ccr.Runtime", "Ccr.SystemTransactions.AmbientScopes", "s_live"),
+        ("Ccr.Client", "Ccr.Client.TransactionContext", "<Scopes>k__BackingField"),
         ("Ccr.Databases", "Ccr.Resources.Xa.OpenTransaction", "ByOwner"),
         ("Ccr.Databases", "Ccr.Resources.Xa.WaitMonitor", "Detector"),
         ("Ccr.Databases", "Ccr.Resources.Xa.WaitMonitor", "s_detecting"),
@@ -56,5 +57,6 @@ internal sealed class SimulatedProcess(string name)
     private static object? Initial(Type type) =>
         type.IsArray ? Array.CreateInstanceFromArrayType(type, 0)
         : type == typeof(Task) ? Task.CompletedTask
+        : type.IsInterface ? null
         : Activator.CreateInstance(type);
 }
