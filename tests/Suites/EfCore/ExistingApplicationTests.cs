@@ -16,7 +16,7 @@ namespace Ccr.EfCore.Tests;
 /// What an application has around its contexts: other connections, singletons, and options of the driver.
 /// </summary>
 [Collection("PostgreSQL")]
-[Trait("Category", "Integration")]
+[Trait("Category", "Long")]
 public sealed class ExistingApplicationTests(Server server) : IAsyncDisposable
 {
     private static readonly Dictionary<string, Action<NpgsqlDataSourceBuilder>> Calls = new()

@@ -8,7 +8,7 @@ namespace Ccr.EfCore.Tests;
 
 /// <summary>The implicit transaction of a context in RunAsync, beside other contexts, pools and flows.</summary>
 [Collection("PostgreSQL")]
-[Trait("Category", "Integration")]
+[Trait("Category", "Long")]
 public sealed class OwnTransactionTests(Server server) : IAsyncLifetime
 {
     private const string Conflict = "DO 'BEGIN RAISE serialization_failure; END'";

@@ -9,7 +9,7 @@ internal sealed class Library(DbContextOptions options) : DbContext(options)
 
     public DbSet<Book> Books => Set<Book>();
 
-    /// <summary>The statements that create the tables anew, with three authors.</summary>
+    /// <summary>The statements that create or empty the tables, and add three authors.</summary>
     public static string Reset(string identity) => $"""
         CREATE TABLE IF NOT EXISTS authors (id {identity} PRIMARY KEY, name varchar(40) UNIQUE, version int NOT NULL);
         CREATE TABLE IF NOT EXISTS books (id {identity} PRIMARY KEY, authorid int NOT NULL, title varchar(40));
