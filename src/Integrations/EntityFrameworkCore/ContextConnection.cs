@@ -26,6 +26,7 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
     private IRelationalConnection? _connection;
     private DbDataSource? _laterSource;
     private JoiningConnection? _joining;
+    private string? _rejection;
 
     /// <summary>A later string in the options that differs from Ccr's only in its user or time zone.</summary>
     private string? _withOtherUser;
@@ -69,7 +70,7 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
             return connection;
         }
 
-        ProviderDataSource.Check(_provider, source, context);
+        _rejection = ProviderDataSource.Check(_provider, source, context);
         if (_ccr.ReplacesAnother && !HasLaterChoice)
         {
             throw new InvalidOperationException(
@@ -188,6 +189,7 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
     {
         _joining = JoiningConnection.ForContext(_laterSource as JoiningDataSource ?? Home, OnUnmanagedOpen, IsKeptOpen);
         _joining.Context = context.GetRequiredService<ContextRuns>();
+        _joining.Rejection = _rejection;
         _joining.OtherUser = _withOtherUser;
         _joining.Initialize = Home.Database.Outcomes is null ? null : EfCorePrivateApi.InitializerOf(_connection!);
         return _joining;

@@ -22,7 +22,10 @@ internal static class ProviderDataSource
     public static bool LosesInitializer(DbDataSource? given, JoiningDataSource source) => given is not null
         && DriverInternals.HasInitializer(given) && !DriverInternals.HasInitializer(source.Database.Source);
 
-    public static void Check(RelationalOptionsExtension provider, JoiningDataSource source, IServiceProvider context)
+    /// <summary>
+    /// Returns why the context must open no connection, or null. Throws if its options may mean another database.
+    /// </summary>
+    public static string? Check(RelationalOptionsExtension provider, JoiningDataSource source, IServiceProvider context)
     {
         if (LosesInitializer(ContextConnection.SourceIn(provider), source))
         {
@@ -34,20 +37,21 @@ internal static class ProviderDataSource
 
         if (EfCoreNames.Enums.ValueOf(provider) is not IEnumerable<object> enums)
         {
-            return; // another provider
+            return null; // another provider
         }
 
+        string? problem = null;
         DbDataSource own = source.Database.Source;
         if (ContextConnection.SourceIn(provider) is { } given && given.GetType().Assembly == own.GetType().Assembly)
         {
-            ThrowIfMissing(
+            problem ??= FindMissing(
                 SourceFeatures.Of(given).Where(SourceFeatures.IsAboutTypes), source, "The provider's data source",
                 call: null);
         }
 
         foreach (Type type in enums.Select(static one => (Type)EfCoreNames.EnumType.ValueOf(one)!))
         {
-            ThrowIfMissing(
+            problem ??= FindMissing(
                 SourceFeatures.Maps(own, type) ? [] : [$"the enum {type.Name}"], source, "MapEnum in UseNpgsql",
                 $"MapEnum<{type.Name}>(/* the same arguments */)");
         }
@@ -56,14 +60,17 @@ internal static class ProviderDataSource
         foreach (object plugin in context.GetServices(plugins).OfType<object>())
         {
             string name = plugin.GetType().Name.Split("DataSourceConfigurationPlugin")[0];
-            CheckCallback(plugin, EfCoreNames.Plugin.MethodIn(plugins)!, source, $"The plugin {name}", $"Use{name}()");
+            MethodInfo method = EfCoreNames.Plugin.MethodIn(plugins)!;
+            problem = CheckCallback(plugin, method, source, $"The plugin {name}", $"Use{name}()") ?? problem;
         }
 
         if (EfCoreNames.ConfigureSource.ValueOf(provider) is Delegate configure)
         {
             MethodInfo invoke = configure.GetType().GetMethod(nameof(Action.Invoke))!;
-            CheckCallback(configure, invoke, source, "ConfigureDataSource", call: null);
+            problem = CheckCallback(configure, invoke, source, "ConfigureDataSource", call: null) ?? problem;
         }
+
+        return problem;
     }
 
     /// <param name="callback">A delegate or a plugin.</param>
@@ -71,12 +78,12 @@ internal static class ProviderDataSource
     /// <param name="source">Ccr's data source.</param>
     /// <param name="subject">What the program has written.</param>
     /// <param name="call">What it has to call on the builder of Ccr's data source, if that is known.</param>
-    private static void CheckCallback(
+    private static string? CheckCallback(
         object callback, MethodInfo configure, JoiningDataSource source, string subject, string? call)
     {
         if (Accepted.TryGetValue(callback, out JoiningDataSource? known) && known == source)
         {
-            return;
+            return null;
         }
 
         Type kind = configure.GetParameters()[0].ParameterType;
@@ -91,23 +98,29 @@ internal static class ProviderDataSource
                 + $"{source.Database.Name}. Put those settings into the connection string of AddPostgreSql.");
         }
 
-        ThrowIfMissing(
+        string? problem = FindMissing(
             SourceFeatures.OfBuilder(builder).Except(SourceFeatures.OfBuilder(plain)), source, subject, call);
-        Accepted.AddOrUpdate(callback, source);
+        if (problem is null)
+        {
+            Accepted.AddOrUpdate(callback, source);
+        }
+
+        return problem;
     }
 
-    private static void ThrowIfMissing(
+    private static string? FindMissing(
         IEnumerable<string> wanted, JoiningDataSource source, string subject, string? call)
     {
         string[] missing = [.. wanted.Where(one => !SourceFeatures.Of(source.Database.Source).Contains(one))];
-        if (missing.Length > 0)
+        if (missing.Length == 0)
         {
-            string?[] calls = call is null ? [.. missing.Select(SourceFeatures.CallFor)] : [call];
-            string body = calls.Contains(null) ? "{ /* the same calls */ }" : $"source.{string.Join('.', calls)}";
-            throw new InvalidOperationException(
-                $"{subject} would have no effect, because UseCcr takes its connections from Ccr's data source. That "
-                + $"source lacks {string.Join(", ", missing)}. In AddCcr, write "
-                + $"AddPostgreSql(\"{source.Database.Name}\", configure: source => {body}).");
+            return null;
         }
+
+        string?[] calls = call is null ? [.. missing.Select(SourceFeatures.CallFor)] : [call];
+        string body = calls.Contains(null) ? "{ /* the same calls */ }" : $"source.{string.Join('.', calls)}";
+        return $"{subject} would have no effect, because UseCcr takes its connections from Ccr's data source. That "
+            + $"source lacks {string.Join(", ", missing)}. In AddCcr, write "
+            + $"AddPostgreSql(\"{source.Database.Name}\", configure: source => {body}).";
     }
 }

@@ -23,6 +23,9 @@ internal partial class JoiningConnection
     /// </summary>
     public DbDataSource? Pool => _otherString is null ? _database.Source : null;
 
+    /// <summary>Why the connection must not be opened to a database of Ccr, or null.</summary>
+    public string? Rejection { get; set; }
+
     public bool IsUnmanaged => _isUnmanaged;
 
     /// <summary>The DbContext that has this connection from UseCcr, or null.</summary>

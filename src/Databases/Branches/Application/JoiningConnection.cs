@@ -398,6 +398,11 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
             return false;
         }
 
+        if (Rejection is not null)
+        {
+            throw new InvalidOperationException(Rejection);
+        }
+
         WorkPlace place = TransactionContext.Locate();
         if (place.Scope is not null && XaActions.TransactionFor(_database) is not TransactionContext.Root)
         {
