@@ -1,3 +1,4 @@
+using Ccr.Core.Tests.Protocol;
 using Ccr.Protocol.Apdus;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
@@ -75,7 +76,7 @@ public sealed class VectorTests
         long before = 0;
         for (int round = 0; round < 2; round++)
         {
-            before = GC.GetAllocatedBytesForCurrentThread();
+            before = Allocations.Begin();
             foreach (Apdu apdu in Values.Values)
             {
                 writer.Reset();

@@ -1,3 +1,4 @@
+using Ccr.Core.Tests.Protocol;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 
@@ -65,7 +66,7 @@ public sealed class AeTitleReaderTests
         AeTitleCache titles = new();
         BerStatus status = default;
         AeTitle? first = new BerReader(tokyo.Encoded, ref status, titles).ReadAeTitle();
-        long before = GC.GetAllocatedBytesForCurrentThread();
+        long before = Allocations.Begin();
         AeTitle? second = new BerReader(tokyo.Encoded, ref status, titles).ReadAeTitle();
         Assert.Equal(0, GC.GetAllocatedBytesForCurrentThread() - before);
         Assert.Equal(tokyo, first);

@@ -1,3 +1,4 @@
+using Ccr.Core.Tests.Protocol;
 using Ccr.Protocol.Ber;
 
 namespace Ccr.Protocol.Tests.Ber;
@@ -78,7 +79,7 @@ public sealed class BerDepthTests
         ];
         BerStatus status = default;
         TimeSpan start = CpuTime.OfThread;
-        long allocated = GC.GetAllocatedBytesForCurrentThread();
+        long allocated = Allocations.Begin();
         BerReader reader = new(octets, ref status);
         for (int i = 0; i < levels; i++)
         {

@@ -1,3 +1,4 @@
+using Ccr.Core.Tests.Protocol;
 using Ccr.Protocol.Ber;
 
 namespace Ccr.Protocol.Tests.Ber;
@@ -97,7 +98,7 @@ public sealed class BerWriterTests
         BerWriter writer = new(1);
         byte[] octets = new byte[1000];
         Fill(writer, octets);
-        long before = GC.GetAllocatedBytesForCurrentThread();
+        long before = Allocations.Begin();
         for (int i = 0; i < 100; i++)
         {
             Fill(writer, octets);
