@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using Ccr.CcrManager;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
+using Ccr.Runtime.SystemTransactions.Enlistment;
 using Ccr.SystemTransactions;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
@@ -231,7 +232,7 @@ public sealed partial class CcrBuilder
                 tune(source.ConnectionStringBuilder);
                 // The manager's polls are no part of the application's logs and traces.
                 return source.UseLoggerFactory(null).ConfigureTracing(tracing => tracing
-                    .ConfigureCommandFilter(_ => false).ConfigureBatchFilter(_ => false)
+                    .ConfigureCommandFilter(_ => DriverProof.Running is not null).ConfigureBatchFilter(_ => false)
                     .EnablePhysicalOpenTracing(false)).Build();
             }),
         };

@@ -2,11 +2,8 @@ using System.Data;
 using System.Transactions;
 using Ccr.Client;
 using Ccr.Client.Ambient;
-using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
-using Ccr.SystemTransactions;
 using Npgsql;
-using IsolationLevel = System.Data.IsolationLevel;
 
 namespace Ccr;
 
@@ -19,10 +16,7 @@ public sealed partial class CcrRuntime
     /// of the managed connection, and counts as enlisted: it begins no transaction of its own, closing it does nothing,
     /// and the scope's end closes it. Only one of the two may execute a command at a time.
     /// </summary>
-    /// <remarks>
-    /// A service's handler calls it in RunAsync, or in a TransactionScope. That work belongs to the caller's
-    /// transaction, which is rolled back unless the scope is completed.
-    /// </remarks>
+    /// <remarks>A service's handler calls it in RunAsync. That work belongs to the caller's transaction.</remarks>
     /// <exception cref="ArgumentException">No such database was added, or it is no PostgreSQL database.</exception>
     /// <exception cref="InvalidOperationException">The code works for a transaction, but in no scope.</exception>
     /// <exception cref="TransactionAbortedException">The transaction has ended.</exception>
@@ -37,11 +31,9 @@ public sealed partial class CcrRuntime
         }
 
         WorkPlace place = TransactionContext.Locate();
-        if (place.DriverScope is { } scope)
+        if (place is not (WorkPlace.Handler or WorkPlace.Middleware) && place.DriverScope is { } scope)
         {
-            XaConnection managed = place is WorkPlace.InRequest entered
-                ? Join(((TransactionContext.Subordinate)entered.Use()).Branch, known, place.Scope)
-                : Open(database);
+            XaConnection managed = Open(database);
             NpgsqlConnection lent = (NpgsqlConnection?)LentConnection.Of(managed, scope)
                 ?? throw new NotSupportedException(
                     $"Ccr cannot lend a connection of Npgsql {typeof(NpgsqlConnection).Assembly.GetName().Version}: "
@@ -54,10 +46,11 @@ public sealed partial class CcrRuntime
         return place.Join() is null
             ? OpenOutside(known, source)
             : throw new InvalidOperationException(
-                $"An NpgsqlConnection to {known.Name} needs Transaction.Current to join a transaction. "
+                $"An NpgsqlConnection to {known.Name} needs RunAsync to join this transaction. "
                 + (place is not WorkPlace.InRequest
                     ? "Use RunAsync instead of BeginAsync, or begin with a TransactionScope. "
-                    : "Move this call into the work of RunAsync. In a handler, that work joins the caller. ")
+                    : "Move this call into the work of RunAsync, with its scope if it has one. In a handler, that work "
+                        + "joins the caller. ")
                 + "For work that commits on its own, use CcrAmbient.EnterNothing().");
     }
 
@@ -89,36 +82,5 @@ public sealed partial class CcrRuntime
             connection.Dispose();
             throw;
         }
-    }
-
-    /// <summary>The scope is the handler's own. It is null in RunAsync, which watches its scopes itself.</summary>
-    private static XaConnection Join(BranchContext branch, XaDatabase database, Transaction? scope)
-    {
-        scope?.TransactionCompleted += (_, ended) =>
-        {
-            if (ended.Transaction!.TransactionInformation.Status != TransactionStatus.Committed)
-            {
-                branch.Refuse(new Refusal(
-                    RefusalCode.Asked, $"A TransactionScope that worked in {database.Name} was not completed."));
-            }
-        };
-        IsolationLevel level =
-            scope is null ? IsolationLevel.Unspecified : CcrTransactions.LevelOf(scope.IsolationLevel);
-        if (branch.Find(database.Name) is not XaBranch begun)
-        {
-            return Blocking.Run(branch.OpenAsync(database, new XaOpenOptions { Isolation = level }));
-        }
-
-        // Serializable is also the default of a scope, so a rejection would stop handlers that need no level.
-        if (!Blocking.Run(begun.HasLevelAsync(level, begun.Connection, CancellationToken.None)))
-        {
-            branch.ServerOptions.Warnings.WarnOutside(
-                OutsideWarning.ScopeIgnored,
-                $"A TransactionScope in a handler does not get its isolation level {level}, because the branch at "
-                + $"{database.Name} has already begun with a weaker one. Replace the scope with RunAsync, and set the "
-                + "level that the work needs in CcrRunOptions. This is logged once.");
-        }
-
-        return Blocking.Run(branch.OpenAsync(database));
     }
 }

@@ -322,7 +322,20 @@ public sealed class AtomicAction : IAsyncDisposable
         : CloseNowAsync(answer, cancellation);
 
     private Task<CcrOutcome> CloseNowAsync(CloseAnswer answer, CancellationToken cancellation) =>
-        Callbacks is null ? CloseAsync(answer, cancellation) : CloseAndCallBackAsync(Callbacks, cancellation);
+        UnitOfWork.FindUnsaved(this) is { } unsaved ? CloseUnlessWrittenAsync(unsaved, answer, cancellation)
+        : Callbacks is null ? CloseAsync(answer, cancellation)
+        : CloseAndCallBackAsync(Callbacks, cancellation);
+
+    private async Task<CcrOutcome> CloseUnlessWrittenAsync(
+        Refusal unsaved, CloseAnswer answer, CancellationToken cancellation)
+    {
+        if (await Context.HasWrittenAsync().ConfigureAwait(false))
+        {
+            State.CanOnlyRollBack(unsaved);
+        }
+
+        return await CloseNowAsync(answer, cancellation).ConfigureAwait(false);
+    }
 
     private async Task<CcrOutcome> CloseAfterAsync(
         JoinedRuns running, CloseAnswer answer, CancellationToken cancellation)

@@ -1,8 +1,12 @@
+using Ccr.Client.Escapes;
+
 namespace Ccr.Client;
 
 /// <content>Transactions that commit when their work returns.</content>
 public sealed partial class CcrClient
 {
+    internal ServiceEffects ServiceEffects { get; } = new();
+
     /// <summary>
     /// Begins a transaction at the Servers, runs the work, and commits. It throws unless the transaction has committed.
     /// After a transient failure, such as a deadlock or a restart of a node, the work runs again in a new transaction.

@@ -388,6 +388,9 @@ public sealed partial class CcrClient : IAsyncDisposable, ISessionEvents
                 session.Send(new TransRollback(session.NextReference(), abandoned.Action));
                 session.Flush();
                 break;
+            case WaitNotice { Report.Effect: { } effect } notice:
+                ServiceEffects.Add(notice.Action, _actions.GetValueOrDefault(notice.Action), Printable.Of(effect));
+                break;
             case WaitNotice notice when _actions.TryGetValue(notice.Action, out AtomicAction? waiting):
                 WaitChannel.Of(waiting).Receive(notice.Report);
                 break;

@@ -88,7 +88,6 @@ internal sealed class RunAttempt(RunAttempt? previous)
     public void Enter(AttemptFence fence)
     {
         (Ambient.Value, _fence) = (this, fence);
-        fence.BeginWork();
         Members.Open();
     }
 

@@ -16,6 +16,11 @@ internal interface IScopeActions
     /// <summary>The same, but it also finds the action of a RunAsync whose work has not used Ccr yet.</summary>
     AtomicAction? FindOpen(Transaction scope);
 
+    /// <summary>Keeps the drivers of a scope that Ccr has not joined from committing in two phases.</summary>
+    /// <param name="scope">The scope's transaction.</param>
+    /// <param name="database">The database that the error names.</param>
+    void Guard(Transaction scope, string database);
+
     /// <summary>The actions of the outer scopes that the running code has suspended.</summary>
     IEnumerable<AtomicAction> FindSuspended();
 }

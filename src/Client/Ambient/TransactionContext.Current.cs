@@ -68,11 +68,8 @@ internal closed partial class TransactionContext
     public static void EnterEndpoint(Subordinate request) => Endpoints.Value = request;
 
     /// <summary>Binds a scope to the branch, for the rest of the calling asynchronous method.</summary>
-    public static void EnterRun(Subordinate request, HandlerScope run)
-    {
+    public static void EnterRun(Subordinate request, HandlerScope run) =>
         Entries.Value = new Entry(request, suppression: null) { Run = run };
-        request.Branch.Fence.AddScope();
-    }
 
     /// <summary>Leaves an entered transaction, for the rest of the calling asynchronous method.</summary>
     public static void Clear() =>

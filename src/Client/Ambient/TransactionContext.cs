@@ -43,6 +43,22 @@ internal closed partial class TransactionContext
     /// <summary>Registers a callback for the commit. The client supplies the log and the clock.</summary>
     public abstract void AfterCommit(CcrClient client, Func<Task> callback);
 
+    /// <inheritdoc cref="ISessionBranch.HasWrittenAsync"/>
+    private async ValueTask<bool> HasWrittenInBranchesAsync(Subordinate? request, bool isOutsideRun)
+    {
+        foreach (IApplicationBranch one in ListBranches())
+        {
+            if (one is ISessionBranch session
+                ? await session.HasWrittenAsync(request, isOutsideRun).ConfigureAwait(false)
+                : !isOutsideRun)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
     internal sealed class Root(AtomicAction action) : TransactionContext
     {
         public AtomicAction Action => action;
@@ -70,6 +86,10 @@ internal closed partial class TransactionContext
         /// <summary>A call in a transaction that has rolled back joins it, and so gets its error.</summary>
         public override IDisposable? TryJoin(Delegate work) =>
             action.State.Runs.TryAdd(work) ?? (action.RolledBackBecause is null ? null : new JoinedRuns().TryAdd(work));
+
+        /// <summary>False if the transaction has only read in its databases, and has called no Server.</summary>
+        public ValueTask<bool> HasWrittenAsync() =>
+            action.AtManager.HasServers ? new(true) : HasWrittenInBranchesAsync(request: null, isOutsideRun: false);
 
         public override void ForbidCommit(Refusal why, Exception? error = null) => action.State.CanOnlyRollBack(why);
 
@@ -102,6 +122,12 @@ internal closed partial class TransactionContext
         /// <summary>True once the request has work in the transaction that is not in one of its databases.</summary>
         public bool HasOtherWork { get; set; }
 
+        /// <summary>True once the request has called RunAsync.</summary>
+        public bool HasRun { get; private set; }
+
+        /// <summary>True once a service has accepted a write that the request has sent outside RunAsync.</summary>
+        public bool HasCalledOutsideRun { get; set; }
+
         /// <summary>The classes of the DbContexts in which the endpoint has begun to track an entity.</summary>
         public ConcurrentDictionary<string, bool> Contexts =>
             LazyInitializer.EnsureInitialized(ref field, static () => new(concurrencyLevel: 1, capacity: 1));
@@ -129,22 +155,17 @@ internal closed partial class TransactionContext
             }
 
             Interlocked.Increment(ref _users);
+            HasRun = true;
             return new Run(this, work);
         }
 
         /// <summary>False if this request has left nothing that a commit would make lasting.</summary>
-        public async ValueTask<bool> HasWrittenAsync()
-        {
-            foreach (IApplicationBranch one in HasOtherWork ? [] : ListBranches())
-            {
-                if (one is not ISessionBranch session || await session.HasWrittenAsync(this).ConfigureAwait(false))
-                {
-                    return true;
-                }
-            }
+        public ValueTask<bool> HasWrittenAsync() =>
+            HasOtherWork ? new(true) : HasWrittenInBranchesAsync(this, isOutsideRun: false);
 
-            return HasOtherWork;
-        }
+        /// <summary>The same, but it leaves out the work of RunAsync, which is whole if it has returned.</summary>
+        public ValueTask<bool> HasWrittenOutsideRunAsync() =>
+            HasCalledOutsideRun ? new(true) : HasWrittenInBranchesAsync(this, isOutsideRun: true);
 
         /// <summary>Called at the end of the request.</summary>
         public void End()

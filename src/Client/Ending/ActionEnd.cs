@@ -72,6 +72,7 @@ internal sealed class ActionEnd
             : await _action.AtManager.RollbackAsync(cancellation).ConfigureAwait(false));
     }
 
-    private Refusal? WhyNot() => _action.Enlisted.All.Count == 0 ? null
-        : _action.State.RollbackOnly ?? _action.AtManager.WhyLost ?? _action.Enlisted.EndedByApplication;
+    private Refusal? WhyNot() => _action.Enlisted.All.Count > 0
+        ? _action.State.RollbackOnly ?? _action.AtManager.WhyLost ?? _action.Enlisted.EndedByApplication
+        : _action.AtManager.IsUnknown ? _action.State.RollbackOnly : null;
 }

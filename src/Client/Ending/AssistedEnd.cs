@@ -65,7 +65,9 @@ internal sealed class AssistedEnd(AtomicAction action)
         try
         {
             CcrOutcome outcome = known
-                ?? (action.AtManager.WhyLost is { } lost ? CcrOutcome.RolledBack(lost) : askDatabase());
+                ?? ((action.State.RollbackOnly ?? action.AtManager.WhyLost) is { } why
+                    ? CcrOutcome.RolledBack(why)
+                    : askDatabase());
             action.State.End(outcome);
             action.Client.Host?.Ended();
             action.Client.Host?.DatabaseDecided(action.Manager, outcome, action.Client.Time.GetElapsedTime(began));

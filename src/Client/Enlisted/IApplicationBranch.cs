@@ -109,8 +109,10 @@ internal interface ISessionBranch
     /// <summary>True if the database says that the branch has written nothing, here or at a foreign server.</summary>
     ValueTask<bool> HasOnlyReadAsync(CancellationToken cancellation);
 
-    /// <summary>False if this request of a service has surely changed nothing in the branch.</summary>
-    ValueTask<bool> HasWrittenAsync(TransactionContext.Subordinate request) => new(true);
+    /// <summary>False if the work has surely changed nothing in the branch.</summary>
+    /// <param name="request">Only this request of a service counts. Null at the root.</param>
+    /// <param name="isOutsideRun">Only what that request has done outside RunAsync counts.</param>
+    ValueTask<bool> HasWrittenAsync(TransactionContext.Subordinate? request, bool isOutsideRun) => new(true);
 
     /// <summary>True if the server still works on a PREPARE without a response. False if it cannot be asked.</summary>
     Task<bool> IsStillPreparingAsync(CancellationToken cancellation);

@@ -1,4 +1,5 @@
 using System.Transactions;
+using Ccr.Client.Ambient;
 using Microsoft.Extensions.Logging;
 
 namespace Ccr.Client;
@@ -25,13 +26,11 @@ internal sealed class AttemptFence(
     private static readonly TimeSpan CommitTimeout = TimeSpan.FromSeconds(30);
 
     private readonly Lock _lock = new();
-    private object? _scope;
-    private HashSet<object>? _innerScopes;
     private TaskCompletionSource? _outcome;
     private JoinedRuns? _runs;
     private volatile Stage _stage;
     private long _failedAt;
-    private bool _hasFailedScope, _hasWarned;
+    private bool _hasWarned;
 
     private enum Stage
     {
@@ -62,24 +61,11 @@ internal sealed class AttemptFence(
     /// <inheritdoc cref="JoinedRuns.Close(ref JoinedRuns?)"/>
     public JoinedRuns? CloseRuns() => JoinedRuns.Close(ref _runs);
 
-    /// <summary>Called in the scope of the work.</summary>
-    public void BeginWork() => _scope = CurrentScope.Key;
-
-    /// <summary>Registers the current scope, which belongs to a RunAsync that has joined the transaction.</summary>
-    public void AddScope()
-    {
-        lock (_lock)
-        {
-            _ = CurrentScope.Key is { } key && (_innerScopes ??= []).Add(key);
-        }
-    }
-
     /// <summary>Called before the scope of the work ends.</summary>
     public void EndWork()
     {
         lock (_lock)
         {
-            _hasFailedScope = IsAborted();
             _stage = _stage == Stage.Working ? Stage.Committing : _stage;
         }
     }
@@ -111,17 +97,17 @@ internal sealed class AttemptFence(
     /// <param name="target">The database or service that the task may write to.</param>
     public async ValueTask<bool> ForbidsWriteAsync(string target)
     {
-        bool? startedByWork = IsStartedByWork(out Task commit);
+        bool isFenced = IsFenced(out Task commit);
         await commit.WaitAsync(CommitTimeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return Forbids(startedByWork, target);
+        return isFenced && Forbids(target);
     }
 
     /// <summary>The synchronous form of <see cref="ForbidsWriteAsync"/>.</summary>
     public bool ForbidsWrite(string target)
     {
-        bool? startedByWork = IsStartedByWork(out Task commit);
+        bool isFenced = IsFenced(out Task commit);
         commit.Wait(CommitTimeout);
-        return Forbids(startedByWork, target);
+        return isFenced && Forbids(target);
     }
 
     /// <summary>
@@ -130,13 +116,13 @@ internal sealed class AttemptFence(
     /// </summary>
     public async Task WarnOfNewTransactionAsync()
     {
-        bool? startedByWork = IsStartedByWork(out Task commit);
+        bool isFenced = IsFenced(out Task commit);
         await commit.ConfigureAwait(false);
-        if (startedByWork == true && _stage == Stage.Untold)
+        if (isFenced && _stage == Stage.Untold)
         {
             WarnOfUntold();
         }
-        else if (startedByWork == true && !HasCommitted)
+        else if (isFenced && !HasCommitted)
         {
             WarnOfNewTransaction();
         }
@@ -166,49 +152,35 @@ internal sealed class AttemptFence(
         }
     }
 
-    /// <summary>Whether the task was started in the work's own scope. Null while the work runs.</summary>
-    private bool? IsStartedByWork(out Task commit)
+    /// <summary>False under Suppress, and while the work runs in a transaction that can still commit.</summary>
+    private bool IsFenced(out Task commit)
     {
-        // An inner scope that has ended may have had the option Suppress. A scope that has aborted the transaction
-        // cannot have had that option.
-        object? key = CurrentScope.Key;
         commit = Task.CompletedTask;
         lock (_lock)
         {
-            bool isAborted = _stage == Stage.Working ? IsAborted() : _hasFailedScope;
-            if (_stage == Stage.Working && !isAborted)
+            if (SuppressedScopes.IsInside || (_stage == Stage.Working && !IsAborted()))
             {
-                return null;
+                return false;
             }
 
-            bool startedByWork = key is null || key == _scope || _innerScopes?.Contains(key) == true || isAborted;
-            if (startedByWork && _stage == Stage.Committing)
+            if (_stage == Stage.Committing)
             {
                 commit = (_outcome ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
             }
 
-            return startedByWork;
+            return true;
         }
     }
 
-    private bool Forbids(bool? startedByWork, string target)
+    private bool Forbids(string target)
     {
-        if (startedByWork == true && _stage == Stage.Untold)
+        if (_stage == Stage.Untold)
         {
             WarnOfUntold();
             return false;
         }
 
-        if (startedByWork == false && _stage == Stage.Failed)
-        {
-            log.WarnOutside(
-                OutsideWarning.LateTask,
-                $"A task writes to {target} on its own, although its attempt of RunAsync did not commit. It was "
-                + "started in an inner TransactionScope that has ended. A retry repeats such a write. Await the task, "
-                + "or start it in AfterCommit. This is logged once.");
-        }
-
-        return startedByWork == true && !HasCommitted && !HasExpired(target);
+        return !HasCommitted && !HasExpired(target);
     }
 
     private bool HasExpired(string target)

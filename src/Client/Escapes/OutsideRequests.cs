@@ -39,6 +39,10 @@ internal sealed class OutsideRequests : IObserver<DiagnosticListener>, IObserver
     private static readonly Lazy<IDisposable> Subscription =
         new(static () => DiagnosticListener.AllListeners.Subscribe(new OutsideRequests()));
 
+    /// <summary>The request of <see cref="SeesRequests"/>, until the listener has seen it.</summary>
+    [ThreadStatic]
+    private static HttpRequestMessage? s_probe;
+
     /// <summary>Also true in a scope that Ccr has not joined yet.</summary>
     private static bool IsInTransaction => TransactionContext.Locate() switch
     {
@@ -50,6 +54,43 @@ internal sealed class OutsideRequests : IObserver<DiagnosticListener>, IObserver
 
     /// <summary>Starts to listen, for the rest of the process. Call it before a transaction can be ambient.</summary>
     public static void Watch() => _ = Subscription.Value;
+
+    /// <summary>Sends a request that ends in this listener. Returns false if the listener has not seen it.</summary>
+    public static bool SeesRequests()
+    {
+        Watch();
+        using HttpMessageInvoker client = new(new SocketsHttpHandler
+        {
+            UseProxy = false,
+            ConnectCallback = static (_, _) => ValueTask.FromException<Stream>(new IOException("It is only a probe.")),
+        });
+        using HttpRequestMessage probe = s_probe = new(HttpMethod.Post, "http://probe.invalid/");
+        try
+        {
+            client.Send(probe, CancellationToken.None).Dispose();
+        }
+        catch (Exception e) when (e is OperationCanceledException or HttpRequestException)
+        {
+            // The listener has ended the request, or the callback has.
+        }
+
+        return Interlocked.Exchange(ref s_probe, null) is null;
+    }
+
+    /// <summary>Records a request or a message in each transaction whose retry would repeat it.</summary>
+    /// <param name="describe">Gets the name of the application.</param>
+    public static void Note(Func<string, string> describe)
+    {
+        if (EscapedWrites.AreWatched && EscapedWrites.Unentered is { } unentered)
+        {
+            unentered.State.Effect.NoteRequest(describe(unentered.Context.Application));
+        }
+
+        foreach (TransactionContext repeating in TransactionContext.FindRepeating())
+        {
+            repeating.Effect.NoteRequest(describe(repeating.Application));
+        }
+    }
 
     public static bool IsRead(HttpRequestMessage request) => IsRead(request.Method.Method);
 
@@ -65,13 +106,20 @@ internal sealed class OutsideRequests : IObserver<DiagnosticListener>, IObserver
         if (value.Name == Listener)
         {
             value.Subscribe(
-                this, static name => name == Sending && (IsInTransaction || EscapedWrites.AreWatched));
+                this,
+                static name => name == Sending && (IsInTransaction || EscapedWrites.AreWatched || s_probe is not null));
         }
     }
 
     /// <inheritdoc/>
     public void OnNext(KeyValuePair<string, object?> value)
     {
+        if (s_probe is not null && value.Key == Sending && ServiceNames.Request.ValueOf(value.Value) == s_probe)
+        {
+            s_probe = null;
+            throw new OperationCanceledException(); // before .NET counts the request in its metrics
+        }
+
         // The event also arrives if only another subscriber has asked for it.
         if (value.Key != Sending
             || ServiceNames.Request.ValueOf(value.Value)
@@ -87,15 +135,7 @@ internal sealed class OutsideRequests : IObserver<DiagnosticListener>, IObserver
         }
         else if (!KnownAddresses.IsRepeatable(address) && !AskingRequests.OnlyAsks(request.Method, address))
         {
-            if (EscapedWrites.AreWatched && EscapedWrites.Unentered is { } unentered)
-            {
-                Note(unentered.Context, request.Method, address);
-            }
-
-            foreach (TransactionContext repeating in TransactionContext.FindRepeating())
-            {
-                Note(repeating, request.Method, address);
-            }
+            Note(application => TextOf(application, request.Method, address));
         }
     }
 
@@ -109,11 +149,11 @@ internal sealed class OutsideRequests : IObserver<DiagnosticListener>, IObserver
     {
     }
 
-    private static void Note(TransactionContext transaction, HttpMethod method, Uri address) => transaction.Effect.Note(
-        $"The application {transaction.Application} has sent a {method} request to {DestinationOf(address)}, which a "
+    private static string TextOf(string application, HttpMethod method, Uri address) =>
+        $"The application {application} has sent a {method} request to {DestinationOf(address)}, which a "
         + "rollback cannot undo. Send it from AfterCommit or the outbox. If it may be repeated, send it in a "
         + $"TransactionScope with Suppress, or call AllowRepeatedRequests(\"{address.IdnHost}\") in that "
-        + "application's AddCcr. A path may follow the host.");
+        + "application's AddCcr. A path may follow the host.";
 
     private static InvalidOperationException WouldNotJoin(HttpRequestMessage request, string service) => new(
         $"This {request.Method} request to the service {service} was not sent, because its client does not carry the "

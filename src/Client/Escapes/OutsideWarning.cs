@@ -12,18 +12,6 @@ internal static class OutsideWarning
     /// <summary>A request has succeeded at a service that has not joined.</summary>
     public const string Service = "service";
 
-    /// <summary>Drivers commit a scope without Ccr.</summary>
-    public const string UnmanagedScope = "unmanaged-scope";
-
     /// <summary>A task has outlived its failed attempt.</summary>
     public const string LateTask = "late-task";
-
-    /// <summary>A handler's scope does not get its isolation level.</summary>
-    public const string ScopeIgnored = "scope-ignored";
-
-    /// <summary>A DbContext has unsaved changes at the commit.</summary>
-    public const string Unsaved = "unsaved-changes";
-
-    /// <summary>A tracked change may have survived the rollback of a savepoint.</summary>
-    public const string NotUndone = "not-undone";
 }

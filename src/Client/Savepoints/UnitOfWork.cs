@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Ccr.Client.Ambient;
+using Ccr.Protocol.Messages;
 
 namespace Ccr.Client;
 
@@ -9,8 +10,8 @@ internal interface IChangeTracker
     bool IsDisposed { get; }
 
     /// <summary>
-    /// Returns the tracker's name if it has unsaved changes, or had them when it was disposed of. Otherwise returns
-    /// null. Never throws.
+    /// Returns the tracker's name if the work has left unsaved changes in it, also if it has been disposed of since.
+    /// Otherwise returns null. Never throws.
     /// </summary>
     string? NameIfUnsaved();
 
@@ -40,12 +41,11 @@ internal sealed class UnitOfWork
 
     public Savepoint? Innermost { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>True in RunAsync and in a service's branch, until the commit.</summary>
-    public bool WarnsOfUnsaved { get; private set; } =
-        RunAttempt.Current is not null || TransactionContext.Locate() is WorkPlace.InRequest;
+    /// <summary>True once the commit has looked for unsaved changes.</summary>
+    public bool IsChecked { get; private set; }
 
-    /// <summary>The transaction's log for warnings. Null until a savepoint has been rolled back.</summary>
-    public LineLog? LinesAfterRollback { get; set; }
+    /// <summary>The transaction, once one of its savepoints has been rolled back.</summary>
+    public TransactionContext? AfterRollback { get; set; }
 
     public IChangeTracker[] Trackers
     {
@@ -78,14 +78,17 @@ internal sealed class UnitOfWork
         }
     }
 
-    /// <summary>Logs the trackers whose changes the commit leaves out.</summary>
-    /// <param name="transaction">A service's branch, or the TransactionInformation of RunAsync.</param>
-    /// <param name="lines">The log.</param>
-    public static void WarnOfUnsaved(object transaction, LineLog lines)
+    /// <summary>
+    /// Describes the changes that a commit would leave out. Null if there are none, and at every later call.
+    /// </summary>
+    /// <param name="transaction">
+    /// A service's branch, an entered action, or the TransactionInformation of a scope or of RunAsync.
+    /// </param>
+    public static Refusal? FindUnsaved(object transaction)
     {
-        if (!Known.TryGetValue(transaction, out UnitOfWork? unit))
+        if (!Known.TryGetValue(transaction, out UnitOfWork? unit) || unit.IsChecked)
         {
-            return;
+            return null;
         }
 
         IChangeTracker[] all;
@@ -94,15 +97,12 @@ internal sealed class UnitOfWork
             all = [.. unit._trackers.Values];
         }
 
-        foreach (string name in all.Select(static one => one.NameIfUnsaved()).OfType<string>())
-        {
-            lines.WarnOutside(
-                OutsideWarning.Unsaved,
-                $"A transaction commits without the unsaved changes of {name}. Call SaveChangesAsync before the work "
-                + "returns. To discard changes on purpose, call ChangeTracker.Clear(). This is logged once.");
-        }
-
-        unit.WarnsOfUnsaved = false;
+        string? name = all.Select(static one => one.NameIfUnsaved()).FirstOrDefault(static one => one is not null);
+        unit.IsChecked = true;
+        return name is null ? null : new Refusal(
+            RefusalCode.Resource,
+            $"The {name} has unsaved changes, which the commit would leave out, so nothing was committed. Call "
+            + "SaveChangesAsync before the work returns. To discard changes on purpose, call ChangeTracker.Clear().");
     }
 
     public T GetOrAdd<T>(object key, T tracker)

@@ -25,6 +25,7 @@ public sealed class BranchContext
         Branch = branch;
         Manager = manager;
         Work = new EnlistedWork(this);
+        Effect = new OutsideEffect(this);
         Fence = AttemptFence.OfBranch(owner.Options.Time, owner.Options.Warnings);
     }
 
@@ -83,7 +84,7 @@ public sealed class BranchContext
         : why);
 
     /// <inheritdoc cref="ActionState.Effect"/>
-    internal OutsideEffect Effect { get; } = new();
+    internal OutsideEffect Effect { get; }
 
     /// <summary>The service whose overload has failed the branch: this one, or one below it.</summary>
     internal string? OverloadedService { get; private set; }
@@ -208,8 +209,16 @@ public sealed class BranchContext
     /// Prepares the enlisted database branches in parallel. A resource without changes of its own returns the result
     /// from its PrepareAsync.
     /// </summary>
-    public ValueTask<BranchVote> PrepareAddedAsync(CancellationToken cancellation) =>
-        _held is null ? _owner.PrepareAddedAsync(this, cancellation) : PrepareWithHeldAsync(cancellation);
+    public ValueTask<BranchVote> PrepareAddedAsync(CancellationToken cancellation)
+    {
+        if (UnitOfWork.FindUnsaved(this) is { } unsaved)
+        {
+            Stop();
+            return new(BranchVote.Refuse(unsaved));
+        }
+
+        return _held is null ? _owner.PrepareAddedAsync(this, cancellation) : PrepareWithHeldAsync(cancellation);
+    }
 
     /// <summary>The .NET transactions of handlers, which end with this branch.</summary>
     internal ConcurrentQueue<HeldTransaction> Held => LazyInitializer.EnsureInitialized(ref _held, static () => new());

@@ -167,7 +167,6 @@ internal sealed class EnlistedWork(BranchContext context)
     public async ValueTask<BranchVote> PrepareAsync(
         ReadOnlyHistory history, Action<EnlistedBelow> forget, CancellationToken cancellation)
     {
-        UnitOfWork.WarnOfUnsaved(Context, Context.ServerOptions.Warnings);
         EnlistedBranches? branches;
         TaskCompletionSource done = new(TaskCreationOptions.RunContinuationsAsynchronously);
         lock (_lock)

@@ -74,6 +74,10 @@ internal sealed class LibraryUse(bool isGuarantee, string purpose, string withou
         [DynamicallyAccessedMembers(PublicConstructors | NonPublicConstructors)] string type,
         string? parameters = null) => Add(new(type, MemberTypes.Constructor, ".ctor", parameters));
 
+    /// <summary>Null if the program does not have this row's library.</summary>
+    public Assembly? LoadLibrary() => _members.Select(static one => one.LoadType()?.Assembly)
+        .FirstOrDefault(static library => library is not null);
+
     public bool IsTestedWith(Assembly library) => _majors?.Contains(library.GetName().Version!.Major) != false;
 
     /// <summary>

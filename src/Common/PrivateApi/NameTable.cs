@@ -12,6 +12,9 @@ internal static class NameTable
     /// <summary>Why the rows suppress the trimmer's warnings about the members that they keep.</summary>
     public const string OnlyKept = "The trimmer keeps all members of a kind. Ccr calls only those that it names.";
 
+    /// <summary>What happens without the members by which Ccr sees the work that bypasses a transaction.</summary>
+    public const string NoStart = "Ccr does not start.";
+
     public static LibraryUse[] Rows =>
     [
         .. DotNetNames.Rows, .. NpgsqlNames.Rows, .. MySqlNames.Rows, .. SqliteNames.Rows, .. SqlClientNames.Rows,

@@ -10,6 +10,7 @@ internal sealed class RiskList
     private const string Standby = "standby-never-promoted:";
     private const string Database = "disposable-database:";
     private const string Etcd = "etcd-without-tls";
+    private const string Unrecovered = "commits-without-recovery";
 
     private readonly string[] _entries;
 
@@ -19,11 +20,16 @@ internal sealed class RiskList
 
     public static string HowToAcceptEtcd => HowToAccept(Etcd);
 
+    public static string HowToAcceptUnrecovered => HowToAccept(Unrecovered);
+
+    public bool HasCommitsWithoutRecovery => _entries.Contains(Unrecovered, StringComparer.OrdinalIgnoreCase);
+
     public bool HasEtcdWithoutTls => _entries.Contains(Etcd, StringComparer.OrdinalIgnoreCase);
 
     /// <summary>The error for the first entry that has no valid form. Null if there is none.</summary>
     public string? Complaint => _entries.FirstOrDefault(entry => !IsValid(entry)) is { } unknown
-        ? $"{Setting} has the unknown entry '{Printable.Of(unknown)}': write {Standby}NAME, {Database}NAME or {Etcd}."
+        ? $"{Setting} has the unknown entry '{Printable.Of(unknown)}': write {Standby}NAME, {Database}NAME, "
+            + $"{Unrecovered} or {Etcd}."
         : null;
 
     /// <summary>Reads entries that commas separate. <see cref="Complaint"/> says whether they are valid.</summary>
@@ -47,6 +53,7 @@ internal sealed class RiskList
     private static string HowToAccept(string entry) => $"add {entry} to the setting {Setting}";
 
     private static bool IsValid(string entry) => entry.Equals(Etcd, StringComparison.OrdinalIgnoreCase)
+        || entry.Equals(Unrecovered, StringComparison.OrdinalIgnoreCase)
         || (NameIn(entry, Standby) ?? NameIn(entry, Database)) is [_, ..];
 
     private static string? NameIn(string entry, string kind) =>

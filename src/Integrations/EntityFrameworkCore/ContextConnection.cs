@@ -217,9 +217,9 @@ internal sealed class ContextConnection(IServiceProvider context, IDbContextOpti
                 + "commits on its own, use CcrAmbient.EnterNothing().");
         }
 
-        if (place.Scope is not null && _ccr.IsFirst(nameof(ContextLog.ContextNotManaged)))
+        if (place.Scope is { } scope)
         {
-            ContextLog.ContextNotManaged(Logger, name, Home.Database.Name, OutsideWarning.UnmanagedScope);
+            TransactionContext.Scopes?.Guard(scope, $"the database to which {name} was pointed");
         }
     }
 }

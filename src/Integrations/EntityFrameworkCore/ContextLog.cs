@@ -5,16 +5,6 @@ namespace Ccr.EntityFrameworkCore;
 /// <summary>The events about a context. Each warning is logged once for a database.</summary>
 internal static partial class ContextLog
 {
-    /// <summary>A context was pointed at a database that is not Ccr's, and works in a scope.</summary>
-    /// <remarks>Pass that database to <c>UseCcr</c>. Do not expect recovery of that scope.</remarks>
-    [LoggerMessage(
-        1030, LogLevel.Warning,
-        "{Context} was pointed from {Database} to a connection that Ccr does not manage, and works in a "
-        + "TransactionScope. Nothing recovers that scope after a crash, and it cannot use Ccr's connections too. Pass "
-        + "that database to UseCcr.")]
-    public static partial void ContextNotManaged(
-        ILogger logger, string context, string database, string OutsideTransaction);
-
     /// <summary>A <c>ConnectionCreated</c> interceptor needs the driver's class.</summary>
     /// <remarks>Use <c>DbConnection</c> there. Do not expect it to see transactions.</remarks>
     [LoggerMessage(

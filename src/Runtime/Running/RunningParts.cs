@@ -6,6 +6,8 @@ using Ccr.Messaging;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
+using Ccr.Runtime.Running;
+using Ccr.Runtime.SystemTransactions.Enlistment;
 using Ccr.SystemTransactions;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
@@ -107,6 +109,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
         scopes = scopes.Time == new CcrTransactionsOptions().Time ? scopes with { Time = Time } : scopes;
         Transactions = Keep(new CcrTransactions(
             Client, setup.Databases.Values, scopes with { LoggerFactory = scopes.LoggerFactory ?? setup.Loggers }));
+        Transactions.Tenants = setup.Tenants;
         Keep(new KnownAddresses(setup.Services.Find, setup.Code.RepeatableHosts));
         Questions = Keep(new ManagerQueries(() => Layout.ManagerSocket, Time));
         await Task.WhenAll(setup.Registered.Zip(reached, (one, app) => CheckRecoveryAsync(one.Name, app, cancellation)))
@@ -114,6 +117,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
         await Keep(new GapKeeper(setup, (one, cancel) => ConnectAsync(survey, one, cancel)))
             .StartAsync(looks: !(await Task.WhenAll(reached).ConfigureAwait(false)).Contains(false))
             .ConfigureAwait(false);
+        ProveDrivers(survey);
         if (lifetime is null)
         {
             Keep(new SignalDrain(Client));
@@ -224,6 +228,22 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
         return part;
     }
 
+    private void ProveDrivers(StoreSurvey survey)
+    {
+        if (DriverProof.Problem is { } problem)
+        {
+            throw new NotSupportedException(problem);
+        }
+
+        if (setup.Registered.Any(NeedsProof))
+        {
+            Keep(new DriverProbes(setup, survey));
+        }
+    }
+
+    private bool NeedsProof(XaDatabase database) =>
+        setup.Code.Scopes.HasApplicationCode && DriverProof.IsNeededFor(database);
+
     /// <summary>The manager only warns of these; a program that can never commit should not start.</summary>
     /// <returns>True when the application can reach the database.</returns>
     private async Task<bool> CheckAsync(StoreSurvey survey, XaDatabase database, CancellationToken cancellation)
@@ -239,6 +259,12 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
             DbConnection connection = await ConnectAsync(survey, database, enough.Token).ConfigureAwait(false);
             await using (connection.ConfigureAwait(false))
             {
+                // The application's own data source may keep the probe out of traces.
+                if (NeedsProof(database) && DriverTraits.SourceOf(connection) != database.Source)
+                {
+                    await DriverProof.TryAsync(connection, enough.Token).ConfigureAwait(false);
+                }
+
                 IReadOnlyList<RegistrationFinding> findings = !IsEmbedded ? [] : await database.Dialect
                     .CheckAtRegistrationAsync(connection, DatabaseLimits.BranchesExpected, enough.Token)
                     .ConfigureAwait(false);

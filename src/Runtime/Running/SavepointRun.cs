@@ -78,7 +78,7 @@ internal sealed class SavepointRun(Savepoint savepoint, TransactionContext trans
     private async Task RollBackAsync(Exception failure)
     {
         Exception cause = failure;
-        Unit.LinesAfterRollback = transaction.Lines;
+        Unit.AfterRollback = transaction;
         try
         {
             await InAllAsync(static one => one.RollBackAsync()).ConfigureAwait(false);

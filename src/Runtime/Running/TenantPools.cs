@@ -4,6 +4,7 @@ using Ccr.Client;
 using Ccr.Common.Utilities;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
+using Ccr.SystemTransactions;
 
 namespace Ccr;
 
@@ -19,6 +20,7 @@ internal sealed class TenantPools : IAsyncDisposable
     private const int IdleMs = 1_000;
 
     private readonly ConcurrentDictionary<string, Entry> _all = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, XaDatabase> _byNameOnServer = new(StringComparer.Ordinal);
     private readonly CancellationTokenSource _stopping = new();
     private readonly Lock _lock = new();
     private readonly CcrSetup _setup;
@@ -70,6 +72,9 @@ internal sealed class TenantPools : IAsyncDisposable
         return entry.Database;
     }
 
+    /// <summary>A tenant that this process has used, by the name of its database on the server.</summary>
+    public XaDatabase? FindOnServer(string name) => _byNameOnServer.GetValueOrDefault(name);
+
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
@@ -99,6 +104,7 @@ internal sealed class TenantPools : IAsyncDisposable
             (made.IsTenant, made.Related, made.Marks) = (true, _configured, _setup.Marks);
             made.AcceptedRisks = _setup.Recovery.AcceptedRisks;
             Attach(made);
+            _byNameOnServer[$"{DatabasePlace.Of(made).Database}"] = made;
             before?.Database.Pool.Driver.Clear();
             return _all[name] = new Entry(tenant.Definition, made);
         }

@@ -6,6 +6,7 @@ using Ccr.Client.Ambient;
 using Ccr.Common.Utilities;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
+using Ccr.Runtime.SystemTransactions.Enlistment;
 using Microsoft.Extensions.Logging;
 using DataIsolation = System.Data.IsolationLevel;
 
@@ -50,6 +51,12 @@ public sealed class CcrTransactions : IAsyncDisposable
         }
 
         StockScopes = new StockScopes(this);
+        if (Options.HasApplicationCode)
+        {
+            PrivateMembers.RequireForWatchers();
+            SuppressedScopes.Watch();
+        }
+
         PrivateMembers.Report(Lines);
         AmbientScopes.Add(this);
     }
@@ -64,6 +71,11 @@ public sealed class CcrTransactions : IAsyncDisposable
     internal LineLog Lines { get; }
 
     internal StockScopes StockScopes { get; }
+
+    internal TenantPools? Tenants { get; set; }
+
+    /// <summary>True if a test has declared that drivers may commit in two phases without Ccr.</summary>
+    internal bool AcceptsUnrecovered => Databases.Any(static one => one.Risks.HasCommitsWithoutRecovery);
 
     /// <summary>Held by the victim of a deadlock that RunAsync is retrying.</summary>
     internal SemaphoreSlim VictimRetry { get; } = new(1, 1);
@@ -321,6 +333,7 @@ public sealed class CcrTransactions : IAsyncDisposable
             else
             {
                 scope.Enlist();
+                action.State.CanOnlyRollBack(UnjoinedScope.WriteIn(transaction));
             }
 
             return scope;

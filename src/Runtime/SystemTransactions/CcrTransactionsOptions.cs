@@ -49,4 +49,7 @@ public sealed record CcrTransactionsOptions
     /// <summary>What the report of a timeout advises. The sidecar names its own option.</summary>
     internal string TimeoutAdvice { get; init; } =
         "Give the TransactionScope a longer timeout, or do less work in it. For RunAsync, set CcrRunOptions.Timeout.";
+
+    /// <summary>False in the sidecar, which runs no code that could bypass its transactions.</summary>
+    internal bool HasApplicationCode { get; init; } = true;
 }

@@ -5,6 +5,9 @@ public sealed class JoiningPageTests
 {
     private const int WayWidth = 37, FirstHandlerColumn = 4;
 
+    /// <summary>The recorded places that each column of the page stands for.</summary>
+    private static readonly int[][] Columns = [[0, 3, 5], [1], [2, 4]];
+
     /// <summary>The recorded table has narrow labels, some of which refer to the row above.</summary>
     private static readonly Dictionary<string, string> FullNames = new()
     {
@@ -29,10 +32,23 @@ public sealed class JoiningPageTests
 
         GeneratedTable.Check(
             "docs/reference/joining.md", "joining",
-            ["Code", "`RunAsync`", "Scope", "Entered", "Message", "Handler", "Handler's `RunAsync`"],
+            ["Code", "`RunAsync`", "Scope", "Entered"],
             from row in rows
             let name = FullNames.GetValueOrDefault(row.Way, row.Way)
-            select (string[])[name, .. row.Cells.Select((cell, column) => Shown(name, cell, column))]);
+            select (string[])[name, .. Columns.Select(places => Merged(name, row.Cells, places))]);
+    }
+
+    /// <summary>The page explains two kinds of rows in which the places of one column differ.</summary>
+    private static string Merged(string name, string[] cells, int[] places)
+    {
+        string[] shown = [.. places.Select(place => Shown(name, cells[place], place)).Distinct()];
+        return shown switch
+        {
+            [var all] => all,
+            ["✓", "error"] when name.Contains("driver's") || name.Contains("without UseCcr") => "✓ or error ¹",
+            [var one, var other] when name.StartsWith("a late task", StringComparison.Ordinal) => $"{one} or {other} ²",
+            _ => throw new InvalidDataException($"The places of one column differ for '{name}'."),
+        };
     }
 
     private static string Shown(string name, string cell, int column) => cell switch

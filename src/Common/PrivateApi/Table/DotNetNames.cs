@@ -19,8 +19,7 @@ internal static class DotNetNames
     public static readonly List<LibraryUse> Rows = [];
 
     public static readonly LibraryUse Scopes = Rows.Guarantee(
-        "Finds the current `TransactionScope`.",
-        "A task of a failed attempt of RunAsync cannot write, even if it was started in a scope with Suppress.");
+        "Finds the current `TransactionScope`.", NameTable.NoStart);
 
     public static readonly NamedMember
         FindScope = Scopes.Method(
@@ -39,9 +38,8 @@ internal static class DotNetNames
         EnlistmentCount = Drivers.Field(Set, "_volatileEnlistmentCount", "Int32"),
         Notification = Drivers.Field(Enlistment, "_twoPhaseNotifications");
 
-    public static readonly LibraryUse Completions = Rows.Convenience(
-        "Sees that a library in a handler's RunAsync waits for `TransactionCompleted`.",
-        "That library hears of a commit when the work returns.");
+    public static readonly LibraryUse Completions = Rows.Guarantee(
+        "Sees that a library in a handler's RunAsync waits for `TransactionCompleted`.", NameTable.NoStart);
 
     public static readonly NamedMember CompletedHandlers = Completions.Field(State, "_transactionCompletedDelegate");
 

@@ -24,7 +24,7 @@ internal static class EfCoreNames
     public static readonly List<LibraryUse> Rows = [];
 
     public static readonly LibraryUse Saves = Rows.Guarantee(
-        "Recognizes a context that was used in a failed attempt.", "SaveChanges is rejected in RunAsync.");
+        "Recognizes a context that was used in a failed attempt.", NameTable.NoStart);
 
     public static readonly NamedMember
         Context = Saves.Property($"{Events}.DbContextEventData, {Core}", "Context"),
@@ -34,10 +34,13 @@ internal static class EfCoreNames
         Tracker = Saves.Property($"{Core}.DbContext, {Core}", "ChangeTracker"),
         Entries = Saves.Method($"{Core}.ChangeTracking.ChangeTracker, {Core}", "Entries", ""),
         EntryContext = Saves.Property($"{Core}.ChangeTracking.EntityEntry, {Core}", "Context"),
-        Entity = Saves.Property($"{Core}.ChangeTracking.EntityEntry, {Core}", "Entity", "Object");
+        Entity = Saves.Property($"{Core}.ChangeTracking.EntityEntry, {Core}", "Entity", "Object"),
+        Saving = Saves.Field($"{Events}.CoreEventId, {Core}", "SaveChangesStarting"),
+        Saved = Saves.Field($"{Events}.CoreEventId, {Core}", "SaveChangesCompleted"),
+        Tracking = Saves.Field($"{Events}.CoreEventId, {Core}", "StartedTracking");
 
-    public static readonly LibraryUse Commands = Rows.Convenience(
-        "Sees the commands of a context without `UseCcr`.", "Its write outside the transaction is seen too late.");
+    public static readonly LibraryUse Commands = Rows.Guarantee(
+        "Sees the commands of a context without `UseCcr`.", NameTable.NoStart);
 
     public static readonly NamedMember
         CommandConnection = Commands.Property(CommandEvent, "Connection", "DbConnection"),
@@ -46,7 +49,8 @@ internal static class EfCoreNames
         LinqQuery = Commands.Field(Origins, "LinqQuery"),
         SqlQuery = Commands.Field(Origins, "FromSqlQuery"),
         ValueGenerator = Commands.Field(Origins, "ValueGenerator"),
-        Migrations = Commands.Field(Origins, "Migrations");
+        Migrations = Commands.Field(Origins, "Migrations"),
+        Executing = Commands.Field($"{Events}.RelationalEventId, {Relational}", "CommandExecuting");
 
     public static readonly LibraryUse Opening = Rows.Convenience(
         "Sees that the application has called `OpenConnection`.",

@@ -47,7 +47,7 @@ internal static class MySqlNames
 
     public static readonly LibraryUse OptOuts = Rows.Guarantee(
         "Finds the pool of a session, to see whether its connection string turns enlistment off.",
-        "A write on a connection that has not enlisted stops retries, but may not fail the transaction.");
+        NameTable.NoStart);
 
     public static readonly NamedMember
         AllPools = OptOuts.Field(ConnectionPool, "s_allPools", "List`1"),

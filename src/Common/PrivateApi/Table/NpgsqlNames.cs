@@ -80,14 +80,13 @@ internal static class NpgsqlNames
     public static readonly NamedMember CreateCommand = Handlers.Method(Session, "CreateCommand", "String");
 
     public static readonly LibraryUse Writes = Rows.Guarantee(
-        "Sees that a command has run on an enlisted connection.",
-        "While one is enlisted, a write on another connection is not seen.", EnlistedConnector);
+        "Sees that a command has run on an enlisted connection.", NameTable.NoStart, EnlistedConnector);
 
     public static readonly NamedMember Backend = Writes.Property(Session, "BackendProcessId", "Int32");
 
     public static readonly LibraryUse OptOuts = Rows.Guarantee(
         "Finds the pool of a session, to see whether its connection string turns enlistment off.",
-        "A write on a connection that has not enlisted stops retries, but may not fail the transaction.", Backend);
+        NameTable.NoStart, Backend);
 
     public static readonly NamedMember
         Reporters = OptOuts.Field(Reporter, "Reporters", "List`1"),

@@ -21,8 +21,8 @@ internal static class ServiceNames
     public static readonly NamedMember
         StatusCode = HttpErrors.Property("System.Net.Http.HttpRequestException, System.Net.Http", "StatusCode");
 
-    public static readonly LibraryUse HttpRequests = Rows.Convenience(
-        "Sees requests that do not join.", "Such a request is not rejected, and a retry repeats it.");
+    public static readonly LibraryUse HttpRequests = Rows.Guarantee(
+        "Sees requests that do not join.", NameTable.NoStart);
 
     public static readonly NamedMember Request = HttpRequests.Property(
         "System.Net.Http.DiagnosticsHandler+RequestData, System.Net.Http", "Request", "HttpRequestMessage");

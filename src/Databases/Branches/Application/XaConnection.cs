@@ -300,8 +300,11 @@ public class XaConnection : DbConnection, IStatementOwner
     }
 
     /// <inheritdoc cref="DecisionDialect.Savepoint"/>
-    internal string? Savepoint(string verb, string name) =>
-        _branch.Where.Local is { } local ? local.Savepoint(verb, name) : $"{verb} {name}";
+    internal string? Savepoint(string verb, string name)
+    {
+        _branch.NoteSavepoint(verb, name);
+        return _branch.Where.Local is { } local ? local.Savepoint(verb, name) : $"{verb} {name}";
+    }
 
     /// <inheritdoc cref="XaBranch.ExecuteSavepointAsync"/>
     internal Task<int> ExecuteSavepointAsync(DbCommand command, bool blocks, CancellationToken cancellation) =>

@@ -36,9 +36,10 @@ internal static class DriverSpans
         }
     }
 
-    public static Scope BeginNoTrace()
+    /// <param name="always">False if only the drivers' spans have to be left out.</param>
+    public static Scope BeginNoTrace(bool always = false)
     {
-        if (!(Npgsql.HasListeners() || MySqlConnector.HasListeners()) || Activity.Current is not null)
+        if (!(always || Npgsql.HasListeners() || MySqlConnector.HasListeners()) || Activity.Current is not null)
         {
             return default;
         }

@@ -16,6 +16,9 @@ internal sealed class ContextChanges(ContextTracker context, IStateManager entri
     private readonly Lock _disposal = new();
     private Dictionary<Savepoint, ChangesSince>? _states;
 
+    /// <summary>The entities whose changes are from before the transaction, or have been through SaveChanges.</summary>
+    private HashSet<object>? _excused;
+
     /// <summary>
     /// The context's name if it had unsaved changes at its disposal, and the savepoint at that time. If that savepoint
     /// is rolled back, the changes were discarded on purpose.
@@ -26,8 +29,22 @@ internal sealed class ContextChanges(ContextTracker context, IStateManager entri
 
     public bool IsDisposed => context.Lease != _lease;
 
-    /// <summary>True after SaveChanges(false), which leaves saved entities marked as changed.</summary>
-    public bool KeepsSavedChanges { get; set; }
+    /// <summary>True from the start of SaveChanges until EF Core reports its end. An interceptor may throw.</summary>
+    public bool IsSaving { get; set; }
+
+    /// <summary>Called when the context joins the transaction, with the entry whose change is that first use.</summary>
+    public void Begin(InternalEntityEntry first) =>
+        Excuse(one => one != first && one.EntityState != EntityState.Unchanged);
+
+    /// <param name="leavesChanges">True if the save has failed, or was SaveChanges(false).</param>
+    public void OnSaved(bool leavesChanges)
+    {
+        (IsSaving, _excused) = (false, null);
+        if (leavesChanges)
+        {
+            Excuse(one => UnsavedChanges.AreIn([one]));
+        }
+    }
 
     /// <summary>Called before an entity changes its state, and so before EF Core links it to other entities.</summary>
     public void OnStateChanging(InternalEntityEntry? tracking)
@@ -51,8 +68,10 @@ internal sealed class ContextChanges(ContextTracker context, IStateManager entri
         lock (_disposal)
         {
             return _atDisposal is var (unsaved, savepoint) ? savepoint is { IsUndone: true } ? null : unsaved
-                : IsDisposed || KeepsSavedChanges || !UnsavedChanges.AreIn(entries.Entries) ? null
-                : entries.Context.GetType().Name;
+                : IsDisposed || IsSaving ? null
+                : UnsavedChanges.AreIn(entries.Entries.Where(one => _excused?.Contains(one.Entity) != true))
+                    ? entries.Context.GetType().Name
+                : null;
         }
     }
 
@@ -60,7 +79,7 @@ internal sealed class ContextChanges(ContextTracker context, IStateManager entri
     {
         lock (_disposal)
         {
-            _atDisposal = (unit.WarnsOfUnsaved ? NameIfUnsaved() : null, Savepoint.Of(unit));
+            _atDisposal = (unit.IsChecked ? null : NameIfUnsaved(), Savepoint.Of(unit));
         }
 
         if (_atDisposal.Value.Unsaved is null)
@@ -80,6 +99,14 @@ internal sealed class ContextChanges(ContextTracker context, IStateManager entri
         {
             savepoint.Obstacle ??= $"The {entries.Context.GetType().Name} has changed an entity from before the "
                 + "transaction. Load the entities inside it, and call ChangeTracker.Clear() between transactions.";
+        }
+    }
+
+    private void Excuse(Func<InternalEntityEntry, bool> isExcused)
+    {
+        foreach (InternalEntityEntry entry in entries.Entries.Where(isExcused))
+        {
+            (_excused ??= new(ReferenceEqualityComparer.Instance)).Add(entry.Entity);
         }
     }
 

@@ -1,7 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Transactions;
 using Ccr.Client;
 using Ccr.EntityFrameworkCore.Runs;
 using Ccr.EntityFrameworkCore.Tracking;
+using Ccr.Protocol.Messages;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.ChangeTracking.Internal;
 using Microsoft.EntityFrameworkCore.Infrastructure;
@@ -65,7 +67,7 @@ internal sealed class ContextTracker(IServiceProvider services) : LocalViewListe
         JoinAttempt(entry.StateManager, tracking);
         if (Savepoint.Current is not null)
         {
-            JoinUnit(entry.StateManager, tracking)?.OnStateChanging(tracking);
+            JoinUnit(entry, tracking)?.OnStateChanging(tracking);
         }
     }
 
@@ -86,7 +88,7 @@ internal sealed class ContextTracker(IServiceProvider services) : LocalViewListe
                 }
             }
 
-            JoinUnit(entry.StateManager, tracking)?.OnStateChanged(entry, oldState);
+            JoinUnit(entry, tracking)?.OnStateChanged(entry, oldState);
         }
 
         base.StateChanged(entry, oldState, fromQuery);
@@ -108,18 +110,21 @@ internal sealed class ContextTracker(IServiceProvider services) : LocalViewListe
     public void Dispose() => ResetState();
 
     /// <summary>
-    /// Warns if a context that joins after a savepoint's rollback has changes. The savepoint did not know this context.
-    /// So a change may come from the undone work, or may be intended.
+    /// Fails the transaction if a context that joins after a savepoint's rollback has changes. The savepoint did not
+    /// know this context, so a change may come from the undone work.
     /// </summary>
-    private static void WarnOfOlderChanges(IStateManager entries, InternalEntityEntry? tracking, LineLog lines)
+    private static void RejectOlderChanges(
+        IStateManager entries, InternalEntityEntry? tracking, TransactionContext transaction)
     {
         if (UnsavedChanges.AreIn(entries.Entries.Where(one => one != tracking)))
         {
-            lines.WarnOutside(
-                OutsideWarning.NotUndone,
-                $"The {entries.Context.GetType().Name} has a changed entity from before the transaction. "
-                + "If the work of RunInSavepointAsync has made that change, it was not undone. Load the entities "
-                + "inside the transaction, and call ChangeTracker.Clear() between transactions. This is logged once.");
+            Refusal why = new(
+                RefusalCode.Resource,
+                $"The {entries.Context.GetType().Name} has a changed entity from before the transaction. The failed "
+                + "work of RunInSavepointAsync may have made that change, so the whole transaction is rolled back. "
+                + "Load the entities inside the transaction, and call ChangeTracker.Clear() between transactions.");
+            transaction.ForbidCommit(why);
+            throw new TransactionAbortedException(why.Text);
         }
     }
 
@@ -138,17 +143,20 @@ internal sealed class ContextTracker(IServiceProvider services) : LocalViewListe
         }
     }
 
-    private ContextChanges? JoinUnit(IStateManager entries, InternalEntityEntry? tracking)
+    private ContextChanges? JoinUnit(InternalEntityEntry entry, InternalEntityEntry? tracking)
     {
         if (UnitOfWork.Current is not { } unit)
         {
             return null;
         }
 
+        IStateManager entries = entry.StateManager;
         if (_last is null)
         {
-            // The context drops this handler at its disposal, and when it returns to its pool.
-            entries.Context.SavedChanges += (_, saved) => _last?.KeepsSavedChanges = !saved.AcceptAllChangesOnSuccess;
+            // The context drops these handlers at its disposal, and when it returns to its pool.
+            entries.Context.SavingChanges += (_, _) => _last?.IsSaving = true;
+            entries.Context.SavedChanges += (_, saved) => _last?.OnSaved(!saved.AcceptAllChangesOnSuccess);
+            entries.Context.SaveChangesFailed += (_, _) => _last?.OnSaved(leavesChanges: true);
         }
 
         if (_last?.Unit != unit)
@@ -156,9 +164,13 @@ internal sealed class ContextTracker(IServiceProvider services) : LocalViewListe
             services.GetRequiredService<ContextRuns>().Tracks();
             ContextChanges joining = new(this, entries, unit);
             _last = unit.GetOrAdd(Lease, joining);
-            if (_last == joining && unit.LinesAfterRollback is { } lines)
+            if (_last == joining)
             {
-                WarnOfOlderChanges(entries, tracking, lines);
+                joining.Begin(entry);
+                if (unit.AfterRollback is { } transaction)
+                {
+                    RejectOlderChanges(entries, tracking, transaction);
+                }
             }
         }
 

@@ -8,7 +8,7 @@ namespace Ccr.EntityFrameworkCore;
 /// <summary>Finds changes without DetectChanges, which raises the program's events and changes its entities.</summary>
 internal static class UnsavedChanges
 {
-    /// <summary>True if any entry has a change. The result is used only for a warning, so this never throws.</summary>
+    /// <summary>True if any entry has a change, or cannot be compared. It never throws.</summary>
     public static bool AreIn(IEnumerable<IUpdateEntry> entries)
     {
         try
@@ -17,7 +17,7 @@ internal static class UnsavedChanges
         }
         catch (Exception)
         {
-            return false; // the program's getter or comparer has failed, or a late task is using the context
+            return true; // the program's getter or comparer has failed, or a late task is using the context
         }
     }
 

@@ -225,6 +225,7 @@ internal sealed class OutgoingCall<TRequest, TResponse>
                 + $"on the metadata {ServiceRequest.GrpcHeader} and the trailer {CallEnd.Trailer}."));
         }
 
+        _request.Accepted();
         _request.Answered();
     }
 

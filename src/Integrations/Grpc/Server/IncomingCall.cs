@@ -92,6 +92,11 @@ internal sealed class IncomingCall<TResponse>(
 
         if (CallEnd.IsAnswer(call.Status.StatusCode))
         {
+            if (call.Status.StatusCode != StatusCode.OK)
+            {
+                await service.AfterClientErrorAsync(request, $"{call.Status.StatusCode}").ConfigureAwait(false);
+            }
+
             call.ResponseTrailers.Add(CallEnd.Trailer, CallEnd.Joined);
         }
         else

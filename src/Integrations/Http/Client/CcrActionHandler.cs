@@ -84,6 +84,10 @@ public sealed class CcrActionHandler(string server) : DelegatingHandler
             {
                 underWay.Failed($"the status {(int)response.StatusCode}");
             }
+            else if (response.StatusCode < HttpStatusCode.BadRequest)
+            {
+                underWay.Accepted();
+            }
 
             underWay.Answered();
             if (response.StatusCode != HttpStatusCode.SwitchingProtocols && request.Method != HttpMethod.Connect)

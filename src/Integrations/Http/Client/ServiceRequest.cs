@@ -1,4 +1,5 @@
 using Ccr.Client;
+using Ccr.Client.Ambient;
 using Ccr.Client.Settings;
 using Ccr.Client.Watching;
 using Ccr.Protocol.Messages;
@@ -39,20 +40,27 @@ internal abstract class ServiceRequest(string server)
 
     protected abstract IServiceNetwork? Network { get; }
 
+    /// <summary>The request of a handler that sends this write outside RunAsync, or null.</summary>
+    private TransactionContext.Subordinate? WriterOutsideRun { get; init; }
+
     /// <summary>Null outside an action.</summary>
     /// <exception cref="CcrRefusedException">The action is rolled back already, or can only be.</exception>
     public static ServiceRequest? Begin(string server, bool isRead = false)
     {
+        WorkPlace place = TransactionContext.Locate();
         if (!isRead)
         {
             UnclearScope.Check(server);
-            TransactionContext.Locate().Request?.HasOtherWork = true;
+            place.Request?.HasOtherWork = true;
         }
 
-        return TransactionContext.Locate().Join() switch
+        return place.Join() switch
         {
             TransactionContext.Root root => new OfAction(server, root.Action),
-            TransactionContext.Subordinate request => new OfBranch(server, request.Branch),
+            TransactionContext.Subordinate request => new OfBranch(server, request.Branch)
+            {
+                WriterOutsideRun = isRead || place is WorkPlace.HandlerRun ? null : request,
+            },
             _ => null,
         };
     }
@@ -80,6 +88,9 @@ internal abstract class ServiceRequest(string server)
 
     /// <summary>The service has answered, be it with a failure: it knows what the request did.</summary>
     public void Answered() => End(unknown: null);
+
+    /// <summary>The service has responded with a status below 400, or with OK.</summary>
+    public void Accepted() => WriterOutsideRun?.HasCalledOutsideRun = true;
 
     /// <summary>The service reports an error of its own. That explains a rollback, and does not cause one.</summary>
     public void Failed(string status) => Watch?.Note(

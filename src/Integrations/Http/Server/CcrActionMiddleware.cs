@@ -96,6 +96,10 @@ internal sealed class CcrActionMiddleware(RequestDelegate next, CcrService servi
                 branch.Refuse(new Refusal(RefusalCode.Resource,
                     $"A request to {service.Name} was answered with {http.Response.StatusCode}."));
             }
+            else if (http.Response.StatusCode is >= 400 and < 500)
+            {
+                await service.AfterClientErrorAsync(request, $"{http.Response.StatusCode}").ConfigureAwait(false);
+            }
         }
     }
 

@@ -268,6 +268,21 @@ public sealed partial class CcrService
         }
     }
 
+    /// <summary>
+    /// Rolls the branch back if a request that ends with a client's error has written outside RunAsync. A filter may
+    /// have turned an exception into that status, so the work may be half done.
+    /// </summary>
+    internal async Task AfterClientErrorAsync(TransactionContext.Subordinate request, string status)
+    {
+        if (!request.Branch.Slot.IsClosed && await request.HasWrittenOutsideRunAsync().ConfigureAwait(false))
+        {
+            request.ForbidCommit(new Refusal(
+                RefusalCode.Resource,
+                $"A request to {Name} has written outside RunAsync, and was answered with {status}, so its work may be "
+                + "half done. To keep a write with such a status, put it in RunAsync."));
+        }
+    }
+
     internal Refusal Failed(Exception e) => e is CcrRefusedException refused
         ? refused.Refusal
         : new Refusal(RefusalCode.Resource, $"A request to {Name} failed: {TransientErrors.MessageOf(e)}");

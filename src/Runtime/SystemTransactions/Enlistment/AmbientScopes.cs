@@ -1,7 +1,9 @@
 using System.Transactions;
 using Ccr.Client;
 using Ccr.Client.Ambient;
+using Ccr.Client.Escapes;
 using Ccr.Resources.Xa;
+using Ccr.Runtime.SystemTransactions.Enlistment;
 using Microsoft.Extensions.Logging;
 
 namespace Ccr.SystemTransactions;
@@ -20,6 +22,12 @@ internal sealed class AmbientScopes : IScopeActions
     /// <summary>The databases that were added to any runtime of this process.</summary>
     public static IEnumerable<XaDatabase> Databases => Volatile.Read(ref s_live).SelectMany(one => one.Databases);
 
+    public static bool AcceptsUnrecovered => Array.Exists(Volatile.Read(ref s_live), one => one.AcceptsUnrecovered);
+
+    /// <summary>The tenants whose databases have this name on their servers.</summary>
+    public static IEnumerable<XaDatabase> TenantsNamed(string name) =>
+        Volatile.Read(ref s_live).Select(one => one.Tenants?.FindOnServer(name)).OfType<XaDatabase>();
+
     public static void Add(CcrTransactions transactions)
     {
         lock (Change)
@@ -31,6 +39,7 @@ internal sealed class AmbientScopes : IScopeActions
                 s_isWatching = true;
                 EfCoreCommands.ReportTo(OnStockCommand, Warn, UsualDriver.EngineOf);
                 OutsideRequests.Watch();
+                OutsidePublishes.Watch();
                 DriverWrites.Watch();
                 SavedContexts.Watch();
             }
@@ -82,6 +91,14 @@ internal sealed class AmbientScopes : IScopeActions
         return null;
     }
 
+    public void Guard(Transaction scope, string database)
+    {
+        if (FindOpen(scope) is null)
+        {
+            UnjoinedScope.Guard(scope, database);
+        }
+    }
+
     public IEnumerable<AtomicAction> FindSuspended() => SuspendedScopes.Find()
         .SelectMany(static outer => Volatile.Read(ref s_live).Select(one => one.FindAction(outer)))
         .OfType<AtomicAction>();
@@ -103,7 +120,7 @@ internal sealed class AmbientScopes : IScopeActions
         }
         else
         {
-            Array.ForEach(live, one => one.StockScopes.Executes(command, scope));
+            Array.ForEach(live, one => one.StockScopes.Executes(command));
         }
     }
 

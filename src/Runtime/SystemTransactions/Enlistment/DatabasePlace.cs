@@ -11,8 +11,14 @@ internal sealed record DatabasePlace(string[] Hosts, int? Port, string? Database
 {
     private static readonly ConditionalWeakTable<XaDatabase, DatabasePlace> Known = [];
 
-    public static DatabasePlace Of(XaDatabase database) =>
-        Known.GetValue(database, static one => Of(DriverSettings.Of(one.Source)));
+    public bool IsOfNpgsql { get; private init; }
+
+    public static DatabasePlace Of(XaDatabase database) => Known.GetValue(
+        database,
+        static one => Of(DriverSettings.Of(one.Source)) with
+        {
+            IsOfNpgsql = one.TwoPhase is PostgreSqlDialect || one.Source is Npgsql.NpgsqlDataSource,
+        });
 
     public static DatabasePlace Of(DriverSettings settings) => new(
         $"{settings.ValueOf("Host")}".Split(',', StringSplitOptions.TrimEntries), settings.Number("Port"),

@@ -1,124 +1,151 @@
 using System.Diagnostics;
-using System.Globalization;
+using System.Transactions;
 using Ccr.Client;
 using Ccr.Client.Ambient;
 using Ccr.Client.Escapes;
-using Ccr.Databases.Contracts.Scanning;
+using Ccr.Databases.Branches.Application;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
+using Ccr.Runtime.SystemTransactions.Enlistment;
 
 namespace Ccr.SystemTransactions;
 
 /// <summary>
-/// Sees a write to one of Ccr's databases on a driver's own connection that is not in the transaction, such as one that
-/// was opened earlier. Npgsql and MySqlConnector report each command as a span, whose text is known only at its end.
-/// That is too late to prevent the write, but in time to stop a driver's COMMIT, Ccr's commit, and a retry.
+/// Sees a command on a driver's own connection that is not in the transaction, such as one that was opened earlier.
+/// Unless it only reads, it stops retries. A write to one of Ccr's databases also fails the transaction. Npgsql and
+/// MySqlConnector report each command as a span, whose text is known only at its end. That is too late to prevent the
+/// write, but in time to stop a driver's COMMIT, Ccr's commit, and a retry.
 /// </summary>
-/// <remarks>No span is created for Ccr's own commands, or outside RunAsync and an entered transaction.</remarks>
+/// <remarks>No span is created for Ccr's own commands, or outside a transaction.</remarks>
 internal static class DriverWrites
 {
-    private const string Npgsql = "Npgsql", MySqlConnector = "MySqlConnector", Key = "ccr.transaction";
+    private const string Key = "ccr.transaction";
+
+    private static readonly Lazy<ActivityListener> Listener = new(Listen);
 
     /// <summary>The tags that the driver has passed for the span which this thread is starting.</summary>
     [ThreadStatic]
     private static object? s_initialTags;
 
     /// <summary>Starts to listen, for the rest of the process.</summary>
-    public static void Watch() => ActivitySource.AddActivityListener(new ActivityListener
+    public static void Watch() => _ = Listener.Value;
+
+    private static ActivityListener Listen()
     {
-        ShouldListenTo = static source => source is { Name: Npgsql or MySqlConnector, Version.Length: > 0 },
-        Sample = static (ref options) =>
+        ActivityListener listener = new()
         {
-            if (AskingRequests.IsOpening(options.Source, options.Name))
+            ShouldListenTo = static source =>
+                source is { Name: DriverCommand.Npgsql or DriverCommand.MySqlConnector, Version.Length: > 0 },
+            Sample = static (ref options) =>
             {
-                // The span tells OutsideRequests that a request comes from the driver's provider of passwords.
-                bool isWatched = TransactionContext.Locate().FindOpen() is not null;
-                return isWatched ? ActivitySamplingResult.PropagationData : ActivitySamplingResult.None;
-            }
+                if (AskingRequests.IsOpening(options.Source, options.Name))
+                {
+                    // The span tells OutsideRequests that a request comes from the driver's provider of passwords.
+                    bool isWatched = TransactionContext.Locate().FindOpen() is not null;
+                    return isWatched ? ActivitySamplingResult.PropagationData : ActivitySamplingResult.None;
+                }
 
-            if (Watched(options.Source, options.Name) is null)
+                s_initialTags = options.Tags;
+                return WatcherOf(options.Source, options.Name) is null
+                    ? ActivitySamplingResult.None
+                    : ActivitySamplingResult.AllData;
+            },
+            ActivityStarted = static span =>
             {
-                return ActivitySamplingResult.None;
-            }
+                if (WatcherOf(span.Source, span.OperationName) is { } watcher)
+                {
+                    span.SetCustomProperty(Key, new Watched(watcher, s_initialTags));
+                }
+            },
+            ActivityStopped = static span =>
+            {
+                if (span.GetCustomProperty(Key) is Watched watched)
+                {
+                    Check(new DriverCommand(span, watched.InitialTags), watched.Watcher);
+                }
+            },
+        };
+        ActivitySource.AddActivityListener(listener);
+        return listener;
+    }
 
-            s_initialTags = options.Tags;
-            return ActivitySamplingResult.AllData;
-        },
-        ActivityStarted = static span =>
-        {
-            if (Watched(span.Source, span.OperationName) is { } transaction)
-            {
-                span.SetCustomProperty(Key, new Command(transaction, s_initialTags));
-            }
-        },
-        ActivityStopped = static span =>
-        {
-            if (span.GetCustomProperty(Key) is Command command)
-            {
-                Check(span, command.Transaction, command.InitialTags);
-            }
-        },
-    });
-
-    private static TransactionContext? Watched(ActivitySource driver, string name)
+    /// <summary>A probe, a transaction of Ccr, or a scope that Ccr has not joined. Null if there is none.</summary>
+    private static object? WatcherOf(ActivitySource driver, string name)
     {
-        if (DriverSpans.IsOwnCommand
-            || (driver.Name == Npgsql ? AskingRequests.IsOpening(driver, name) : name != "Execute"))
+        if (DriverSpans.IsOwnCommand || AskingRequests.IsOpening(driver, name)
+            || (driver.Name == DriverCommand.MySqlConnector && name is "Commit" or "Rollback"))
         {
             return null;
         }
 
         WorkPlace place = TransactionContext.Locate();
-        if (RunAttempt.Current is null && place is not WorkPlace.Entered)
+        return (object?)DriverProof.Running ?? (object?)place.FindOpen() ?? place switch
         {
-            return null;
-        }
-
-        return place.FindOpen() is { Effect.IsAccepted: false } open ? open : null;
+            Transaction scope => scope,
+            WorkPlace.Outlived outlived => outlived.Scope,
+            WorkPlace.None or WorkPlace.CompletedScope or WorkPlace.Entered => null,
+        };
     }
 
-    private static void Check(Activity span, TransactionContext transaction, object? initialTags)
+    private static void Check(DriverCommand command, object watcher)
     {
-        int backend = NumberOf(span, "db.npgsql.connection_id", "db.connection_id") ?? 0;
-        bool isEnlisted = CurrentScope.Find().Transaction is { } scope
-            && EnlistedDrivers.HasSession(scope, backend, place => MayHaveRunAt(place, span, transaction));
+        if (watcher is DriverProof.Probe probe)
+        {
+            probe.Seen = command;
+            return;
+        }
+
+        TransactionContext? transaction = watcher as TransactionContext;
+        bool isEnlisted = CurrentScope.Find().Transaction is { } ambient
+            && EnlistedDrivers.HasSession(ambient, command.Backend, place => MayHaveRunAt(place, command, transaction));
+        if (transaction is not null)
+        {
+            Check(command, transaction, isEnlisted);
+        }
+        else if (DatabaseOf(command, transaction: null) is { } database)
+        {
+            if (isEnlisted)
+            {
+                UnjoinedScope.Guard((Transaction)watcher, database.Name);
+            }
+            else if (command is { Writes: true, HasFailed: false, OptsOut: false })
+            {
+                UnjoinedScope.NoteWrite((Transaction)watcher, ErrorMessages.OwnWrite("The work", database.Name));
+            }
+        }
+    }
+
+    private static void Check(DriverCommand command, TransactionContext transaction, bool isEnlisted)
+    {
         WorkPlace here = TransactionContext.Locate();
         if ((isEnlisted && here is not WorkPlace.Entered { HasUnclearScope: true })
-            || TextOf(span, "db.query.text", "db.stored_procedure.name") is not { } sql)
+            || (command.HasFailed && HasLostSession(transaction)))
         {
             return;
         }
 
-        string settings = TextOf(span, "db.npgsql.data_source") ?? "";
-        bool isEnlisting = sql.StartsWith("XA ", StringComparison.Ordinal); // MySqlConnector's own statements
-        UsualDriver driver = span.Source.Name == Npgsql ? UsualDriver.Npgsql : UsualDriver.MySqlConnector;
-        bool? writes = isEnlisting || StockScopes.TurnsEnlistingOff(settings)
-            ? false
-            : SqlVerbs.Writes(sql, driver.Engine.ScannersFor(sql, session: null));
-        bool hasFailed = span.Status == ActivityStatusCode.Error;
-        if (writes == false || IsOfBranch(span, backend, transaction) || (hasFailed && HasLostSession(transaction))
-            || DatabaseOf(span, transaction) is not var (database, isSameHost))
+        bool? writes = command.Writes;
+        string[] functions = writes == false ? command.Functions : [];
+        if ((writes == false && functions is []) || IsOfBranch(command, transaction) || command.OptsOut)
         {
             return;
         }
 
-        // Npgsql shows the connection string of a source that has no name. MySqlConnector shows neither.
-        bool? enlists = settings.Contains('=', StringComparison.Ordinal) ? true
-            : span.Source.Name == Npgsql ? DriverPools.NpgsqlEnlists(settings, backend)
-            : DriverPools.MySqlEnlists(initialTags);
-        if (enlists == false)
+        XaDatabase? database = DatabaseOf(command, transaction);
+        if (writes == false && database is not null && !Blocking.Run(OwnFunctions.MayWriteAsync(database, functions)))
         {
             return;
         }
 
-        string text = isEnlisted
-            ? UnclearScope.MessageFor(database.Name)
-            : $"{(here is WorkPlace.Middleware ? "A service's middleware" : "The work")} has written to "
-                + $"{database.Name} on a driver's own connection, which is not part of the transaction. A rollback "
-                + "cannot undo that, so check the data. Get the connection from OpenAsync or UseCcr. If the write is "
-                + "meant to commit on its own, put it in a TransactionScope with Suppress.";
+        string who = here is WorkPlace.Middleware ? "A service's middleware" : "The work";
+        string where = database?.Name ?? command.Database ?? $"{command.Host}";
+        string? problem = command.HasFailed ? null : command.Problem;
+        string text = problem ?? (isEnlisted ? UnclearScope.MessageFor(where)
+            : writes == true ? ErrorMessages.OwnWrite(who, where)
+            : ErrorMessages.OwnCommand(who, where, functions));
         transaction.Effect.Note(text);
-        if (writes == true && enlists == true && isSameHost && !hasFailed && here is not WorkPlace.Middleware)
+        if (problem is not null
+            || (writes == true && database is not null && !command.HasFailed && here is not WorkPlace.Middleware))
         {
             Refusal why = new(RefusalCode.EffectOutside, text);
             transaction.ForbidCommit(why);
@@ -131,64 +158,30 @@ internal static class DriverWrites
         transaction.ListBranches().OfType<XaBranch>().Any(
             one => one.Where.TwoPhase is not null && DriverTraits.BackendOf(one.Connection.Inner) == 0);
 
-    private static bool IsOfBranch(Activity span, int backend, TransactionContext transaction) =>
-        OpenTransaction.DatabasesWithSession(backend)
-            .Any(one => MayHaveRunAt(DatabasePlace.Of(one), span, transaction));
+    private static bool IsOfBranch(DriverCommand command, TransactionContext transaction) =>
+        OpenTransaction.DatabasesWithSession(command.Backend)
+            .Any(one => MayHaveRunAt(DatabasePlace.Of(one), command, transaction));
 
     /// <summary>
     /// A session's number is unique only on its server. A host name that none of Ccr's databases has may be another
     /// name of that server, and a data source may not show its host.
     /// </summary>
-    private static bool MayHaveRunAt(DatabasePlace place, Activity span, TransactionContext transaction)
+    private static bool MayHaveRunAt(DatabasePlace place, DriverCommand command, TransactionContext? transaction)
     {
-        (string? host, int port) = ServerOf(span);
+        (string? host, int port) = (command.Host, command.Port);
         return place.HasServer(host, port) || place.Hosts is [""] || (place.Port == port
             && !DatabasesOf(transaction).Any(one => DatabasePlace.Of(one).HasServer(host, port)));
     }
 
-    /// <summary>Another host name may stand for the same server, so it only leaves a doubt.</summary>
-    private static (XaDatabase Database, bool IsSameHost)? DatabaseOf(Activity span, TransactionContext transaction)
-    {
-        string? name = TextOf(span, "db.namespace");
-        (string? host, int port) = ServerOf(span);
-        (XaDatabase, bool)? found = null;
-        foreach (XaDatabase database in DatabasesOf(transaction))
-        {
-            DatabasePlace place = DatabasePlace.Of(database);
-            if (place.Database == name && place.HasServer(host, port))
-            {
-                return (database, true);
-            }
+    /// <summary>Only the name counts, because an alias or a pooler may lead to the same server.</summary>
+    private static XaDatabase? DatabaseOf(DriverCommand command, TransactionContext? transaction) =>
+        command.Database is not { } name ? null : DatabasesOf(transaction).Concat(AmbientScopes.TenantsNamed(name))
+            .Where(one => DatabasePlace.Of(one).Database == name
+                && DatabasePlace.Of(one).IsOfNpgsql == command.IsOfNpgsql)
+            .MaxBy(one => DatabasePlace.Of(one).HasServer(command.Host, command.Port));
 
-            found ??= place.Database == name && place.Port == port ? (database, false) : null;
-        }
+    private static IEnumerable<XaDatabase> DatabasesOf(TransactionContext? transaction) => AmbientScopes.Databases
+        .Concat(transaction?.ListBranches().OfType<XaBranch>().Select(one => one.Where) ?? []);
 
-        return found;
-    }
-
-    private static IEnumerable<XaDatabase> DatabasesOf(TransactionContext transaction) =>
-        AmbientScopes.Databases.Concat(transaction.ListBranches().OfType<XaBranch>().Select(one => one.Where));
-
-    private static (string? Host, int Port) ServerOf(Activity span) => (
-        TextOf(span, "server.address"),
-        NumberOf(span, "server.port") ?? (span.Source.Name == Npgsql ? 5432 : 3306)
-    );
-
-    private static string? TextOf(Activity span, params ReadOnlySpan<string> tags)
-    {
-        foreach (string tag in tags)
-        {
-            if (span.GetTagItem(tag) is { } value)
-            {
-                return Convert.ToString(value, CultureInfo.InvariantCulture);
-            }
-        }
-
-        return null;
-    }
-
-    private static int? NumberOf(Activity span, params ReadOnlySpan<string> tags) =>
-        int.TryParse(TextOf(span, tags), CultureInfo.InvariantCulture, out int number) ? number : null;
-
-    private sealed record Command(TransactionContext Transaction, object? InitialTags);
+    private sealed record Watched(object Watcher, object? InitialTags);
 }

@@ -2,6 +2,7 @@ using System.Globalization;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
+using Ccr.Resources.Xa;
 
 namespace Ccr.SystemTransactions;
 
@@ -16,6 +17,11 @@ internal static class ErrorMessages
     public const string NoScopeInHandler =
         "This code runs in a branch of its caller's transaction, which CcrTransactions cannot open. Use "
         + "CcrRuntime.OpenAsync, or XaDatabase.OpenAsync.";
+
+    public const string ScopeWithoutFlow =
+        "RunAsync does not join a TransactionScope that is bound to its thread, so the work has not run. Create that "
+        + "scope with TransactionScopeAsyncFlowOption.Enabled. If this code has no scope, other code has awaited in "
+        + "one without that option, and has left it on this thread. The analyzer CCR102 finds that code.";
 
     public const string AssistInHandler =
         "This code runs in a branch of its caller's transaction, which has no assisted mode. Remove Assist, and open "
@@ -65,6 +71,8 @@ internal static class ErrorMessages
     public const string RolledBackElsewhere =
         "The transaction was rolled back while the application was using it (Transaction.Rollback, or an inner "
         + "TransactionScope that was not completed). Nothing was committed.";
+
+    public static string ForTests => $"In a test that replaces its contexts, {RiskList.HowToAcceptUnrecovered}.";
 
     /// <param name="context">The class of the DbContext, if one was seen.</param>
     /// <param name="database">The connection's database, if it is known.</param>
@@ -121,9 +129,24 @@ internal static class ErrorMessages
         + "scope usually has one database, open it through Ccr: it then commits in one phase.";
 
     public static string WithoutCcr(string database) =>
-        $"A TransactionScope has several connections that enlisted by themselves, one of them to {database}. They "
-        + "commit without Ccr, so nothing recovers them after a crash. Register the contexts with UseCcr, or call "
-        + "Assist directly after creating the scope. This is logged once.";
+        $"The TransactionScope has several connections that enlisted by themselves, one of them to {database}. Nothing "
+        + "would recover their commit after a crash, so nothing was committed. Open them through Ccr (UseCcr or "
+        + $"OpenAsync), or call Assist directly after creating the scope. {ForTests}";
+
+    public static string OwnWrite(string who, string database) =>
+        $"{who} has written to {database} on a driver's own connection, which is not part of the transaction. A "
+        + "rollback cannot undo that, so check the data. Get the connection from OpenAsync or UseCcr. If the write is "
+        + "meant to commit on its own, put it in a TransactionScope with Suppress.";
+
+    public static string OwnCommand(string who, string database, string[] functions) =>
+        $"{who} may have written to {database}{(functions is [] ? "" : $" by {string.Join(" or ", functions)}")}, on a "
+        + "driver's own connection, which is not part of the transaction. A rollback cannot undo that, so check the "
+        + "data. Get the connection from OpenAsync or UseCcr. If the command may be repeated, put it in a "
+        + "TransactionScope with Suppress.";
+
+    public static string DriverUnseen(string driver) =>
+        $"Ccr does not see the commands of {driver}, so it would miss a write outside a transaction. Update Ccr, or "
+        + "use an earlier version of that driver. Do not turn off System.Diagnostics.ActivitySource.";
 
     private static string DriverAdvice(string? context, string? database) =>
         $"{DriverEnlisted}, and would prepare a branch that cannot be recovered, so nothing was committed. "

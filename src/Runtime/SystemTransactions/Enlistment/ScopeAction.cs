@@ -1,7 +1,9 @@
 using System.Data.Common;
 using System.Transactions;
 using Ccr.Client;
+using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
+using Ccr.Runtime.SystemTransactions.Enlistment;
 
 namespace Ccr.SystemTransactions;
 
@@ -66,9 +68,6 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
     /// <summary>False while the work of RunAsync has not used Ccr.</summary>
     public bool IsEnlisted => _isEnlisted;
 
-    /// <summary>A DbContext has worked in a database that Ccr does not have, as in a test.</summary>
-    public bool HasOtherContext { get; set; }
-
     /// <summary>The class of the first DbContext whose connection has enlisted by itself.</summary>
     public string? StockContext { get; set; }
 
@@ -77,7 +76,7 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
 
     /// <summary>True if drivers have enlisted by themselves, and a commit would make them prepare.</summary>
     public bool RejectsDrivers => Assisted is null && EnlistedDrivers.Count(Transaction) is { All: > 0 } drivers
-        && (_isEnlisted || (drivers.All > 1 && !HasOtherContext));
+        && (_isEnlisted || (UnjoinedScope.WouldPrepare(Transaction, drivers) && !_owner.AcceptsUnrecovered));
 
     /// <summary>Why a driver that has enlisted by itself is rejected.</summary>
     public string ExplainDriver() => DriverExplanation ??= ErrorMessages.DriverWithoutAssist(
@@ -97,11 +96,19 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
         if (await EnlistedReaders.FindWriterAsync(Transaction).ConfigureAwait(false) is { } writer)
         {
             throw new TransactionAbortedException(
-                ErrorMessages.DriverInRun(StockContext, EnlistedDrivers.NameOfDatabase(writer, _owner.Databases)));
+                ErrorMessages.DriverInRun(StockContext, EnlistedDrivers.NameOfDatabase(writer, _owner.Databases))
+                + (_isEnlisted ? "" : $" {ErrorMessages.ForTests}"));
         }
 
         return EnlistedReaders.TryTake(Transaction);
     }
+
+    /// <summary>Returns why the transaction must not commit, if it has written only a part of its changes.</summary>
+    public async ValueTask<Refusal?> FindUnsavedAsync() => UnitOfWork.FindUnsaved(_status) is { } unsaved
+        && (Assisted is not null || await Action.Context.HasWrittenAsync().ConfigureAwait(false)
+            || (!Action.IsOfScope && await EnlistedReaders.FindWriterAsync(Transaction).ConfigureAwait(false) is not null))
+            ? unsaved
+            : null;
 
     /// <summary>Enlists, once: nobody durable may be there.</summary>
     public void Enlist()
@@ -197,6 +204,11 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
     void IPromotableSinglePhaseNotification.SinglePhaseCommit(SinglePhaseEnlistment singlePhaseEnlistment)
     {
         Answer = new ScopeAnswer(_owner, Action, singlePhaseEnlistment);
+        if (Action.IsOfScope)
+        {
+            Action.State.CanOnlyRollBack(Blocking.Run(FindUnsavedAsync()));
+        }
+
         if (Action.Callbacks is { } callbacks)
         {
             ScopeCallbacks.Commit(this, callbacks, Commit);

@@ -1,22 +1,15 @@
 using System.Data.Common;
 using System.Text.RegularExpressions;
-using System.Transactions;
 using Ccr.Client;
 using Ccr.Client.Ambient;
 using Ccr.Resources.Xa;
 
 namespace Ccr.SystemTransactions;
 
-/// <summary>
-/// Rejects a context's write that would miss its transaction. Warns once of a scope that unmanaged driver connections
-/// commit in two phases without Ccr. Neither System.Transactions nor the drivers report enlistments, so that is noticed
-/// only when EF Core executes a command.
-/// </summary>
+/// <summary>Rejects a context's write that would miss its transaction, before EF Core executes it.</summary>
 internal sealed partial class StockScopes(CcrTransactions owner)
 {
-    private int _hasWarned;
-
-    public void Executes(StockCommand command, Transaction scope)
+    public void Executes(StockCommand command)
     {
         DbConnection connection = command.Connection;
         if (command.Writes && OptsOut(command) && owner.Databases.Any(database => ConnectsTo(database, connection)))
@@ -30,22 +23,11 @@ internal sealed partial class StockScopes(CcrTransactions owner)
         {
             throw new InvalidOperationException(UnclearScope.MessageFor(connection.Database));
         }
-
-        if (_hasWarned == 0 && EnlistedDrivers.Count(scope) is { All: > 1 }
-            && owner.Databases.FirstOrDefault(database => ConnectsTo(database, connection)) is { } known
-            && Interlocked.Exchange(ref _hasWarned, 1) == 0)
-        {
-            owner.Lines.WarnOutside(OutsideWarning.UnmanagedScope, ErrorMessages.WithoutCcr(known.Name));
-        }
     }
 
-    /// <summary>
-    /// Checks a command in RunAsync. Contexts that a test has pointed to its own databases commit in RunAsync as they
-    /// do in a scope.
-    /// </summary>
+    /// <summary>Checks a command in RunAsync, or in a scope that Ccr has joined.</summary>
     public void ExecutesInRun(StockCommand command, ScopeAction? run)
     {
-        DbConnection connection = command.Connection;
         if (OptsOut(command))
         {
             WarnIfOutside(command);
@@ -53,16 +35,6 @@ internal sealed partial class StockScopes(CcrTransactions owner)
         }
 
         run?.StockContext ??= command.Context;
-        if (run is { IsEnlisted: false })
-        {
-            run.HasOtherContext =
-                run.HasOtherContext || !owner.Databases.Any(database => ConnectsTo(database, connection));
-            if (run.HasOtherContext && _hasWarned == 0 && EnlistedDrivers.Count(run.Transaction) is { All: > 1 }
-                && Interlocked.Exchange(ref _hasWarned, 1) == 0)
-            {
-                owner.Lines.WarnOutside(OutsideWarning.UnmanagedScope, ErrorMessages.WithoutCcr(connection.Database));
-            }
-        }
     }
 
     /// <summary>

@@ -15,7 +15,7 @@ internal sealed class EnlistedReaders(List<CommittableTransaction> committed, Co
     /// <summary>A write to a foreign table has a lock, but no transaction ID.</summary>
     private const string PostgreSqlWrites =
         "SELECT 1 WHERE txid_current_if_assigned() IS NOT NULL OR EXISTS (SELECT FROM pg_catalog.pg_locks "
-        + "WHERE pid = pg_backend_pid() AND locktype = 'relation' AND mode <> 'AccessShareLock')";
+        + "WHERE pid = pg_backend_pid() AND locktype = 'relation' AND mode NOT IN ('AccessShareLock', 'SIReadLock'))";
 
     /// <summary>The pool resets these counters with the session. They include the statements of routines.</summary>
     private const string MySqlWrites =

@@ -43,6 +43,12 @@ internal sealed class JoinedRun(
     {
         WorkPlace place = TransactionContext.Locate();
         Transaction? scope = place.Scope;
+        if (scope is not null && CurrentScope.Key is null)
+        {
+            // Such a scope stays on its thread after an await, where it catches the work of other requests.
+            throw new InvalidOperationException(ErrorMessages.ScopeWithoutFlow);
+        }
+
         TransactionContext? entered = scope is null || place is WorkPlace.InRequest ? place.Join() : null;
         using IDisposable? inEntered = entered?.TryJoin(origin);
         entered = inEntered is null ? null : entered;
@@ -65,9 +71,8 @@ internal sealed class JoinedRun(
                 outerRun?.Level ?? ((TransactionContext.Root)entered!).Action.Isolation));
         }
 
-        // The outer scope may be bound to its thread, or may end first.
+        // The outer scope may end first.
         using TransactionScope? flowing = scope is null ? null : CurrentScope.BeginOutliving(scope);
-        fence?.AddScope();
         try
         {
             if (level != DataIsolation.Unspecified && inRun is null)

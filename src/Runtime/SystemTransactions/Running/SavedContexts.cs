@@ -47,7 +47,7 @@ internal sealed class SavedContexts : IObserver<DiagnosticListener>, IObserver<K
         }
 
         if (value.Key is Saving or Saved && RunAttempt.Current is { } attempt && TransactionContext.Locate().IsActive
-            && ContextOf(value.Value!) is { } context
+            && EfCoreNames.Context.ValueOf(value.Value) is { } context
             && EfCoreNames.ContextId.ValueOf(context) is { } id)
         {
             if (value.Key == Saving && (attempt.SavedEarlier(id) ?? LeftEntity(context, attempt)) is { } earlier)
@@ -77,10 +77,4 @@ internal sealed class SavedContexts : IObserver<DiagnosticListener>, IObserver<K
                 .Select(entry => attempt.LastToTrack(EfCoreNames.Entity.ValueOf(entry)!))
                 .FirstOrDefault(last => last is not null && last != attempt)
             : null;
-
-    private static object? ContextOf(object data)
-    {
-        EfCoreNames.Saves.Require(data.GetType().Assembly);
-        return EfCoreNames.Context.ValueOf(data);
-    }
 }

@@ -183,7 +183,6 @@ internal sealed class TransactionRun(
             await WorkAsync(transaction, scope, fence).ConfigureAwait(false);
             await CommitAsync(transaction, scope).ConfigureAwait(false);
             fence.End(hasCommitted: true);
-            UnitOfWork.WarnOfUnsaved(transaction.TransactionInformation, owner.Lines);
             RetryBudget.NoteCommit(scope.Action);
             _committed = scope;
             return false;
@@ -235,9 +234,14 @@ internal sealed class TransactionRun(
     /// <summary>Replaces the attempt's error if a retry would repeat an effect outside the transaction.</summary>
     private bool IsStoppedByEffect(bool wouldBeRetried, Exception error, AtomicAction? action)
     {
-        if (wouldBeRetried && action?.State.Effect.InsteadOfRetry(TransientErrors.MessageOf(error)) is { } why)
+        action?.Client.ServiceEffects.PassLateTo(action);
+
+        // A queue delivers its message again after any error.
+        if ((wouldBeRetried || options.IsOfConsumer)
+            && _attempt!.Failure is not CcrRefusedException { Refusal.Code: RefusalCode.EffectOutside }
+            && action?.State.Effect.InsteadOfRetry(TransientErrors.MessageOf(error)) is { } why)
         {
-            _attempt!.Failure = new CcrRefusedException(why, error);
+            _attempt.Failure = new CcrRefusedException(why, error);
             return true;
         }
 
@@ -366,6 +370,11 @@ internal sealed class TransactionRun(
             if (_attempt.Rejection is { } caught)
             {
                 ExceptionDispatchInfo.Throw(caught);
+            }
+
+            if (await scope.FindUnsavedAsync().ConfigureAwait(false) is { } unsaved)
+            {
+                throw new TransactionAbortedException(unsaved.Text);
             }
         }
         catch (OperationCanceledException) when (rolledBack.IsCancellationRequested

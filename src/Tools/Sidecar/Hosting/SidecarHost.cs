@@ -63,8 +63,11 @@ internal static class SidecarHost
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = SidecarLimits.Stop * 1.5);
         builder.Services.AddSingleton(SidecarOptions.Read(builder.Configuration));
         builder.Services.AddHostedService<SidecarService>(); // it starts before Ccr, and stops after it
-        builder.Services.AddCcr(ccr => ccr.UseScopeOptions(
-            new() { TimeoutAdvice = "Raise timeoutMs, or do less work in the transaction." }));
+        builder.Services.AddCcr(ccr => ccr.UseScopeOptions(new()
+        {
+            TimeoutAdvice = "Raise timeoutMs, or do less work in the transaction.",
+            HasApplicationCode = false,
+        }));
         builder.Services.AddHttpForwarder();
         using IDisposable? spans =
             SpanExport.HasCollector ? SpanExport.Start(builder.Configuration["Ccr:Application"]) : null;

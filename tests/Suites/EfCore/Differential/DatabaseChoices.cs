@@ -106,7 +106,6 @@ internal static class DatabaseChoices
             await SellAsync("stock", 2);
             await SellAsync("orders", 3);
         });
-        Assert.Equal(shop.UsesCcr ? 1 : 0, shop.Warnings.Count(id => id == 1030));
 
         async Task SellAsync(string database, int id)
         {

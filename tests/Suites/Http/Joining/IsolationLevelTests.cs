@@ -57,11 +57,12 @@ public sealed class IsolationLevelTests(World world, ITestOutputHelper output) :
     }
 
     [Fact]
-    public async Task A_scope_in_a_handler_gives_its_level_to_OpenNpgsql()
+    public async Task A_handlers_RunAsync_gives_its_level_to_OpenNpgsql()
     {
         await Places["HTTP"](
-            () => Ways.InScopeAsync(System.Transactions.TransactionScopeOption.Required, async () =>
-                Assert.Equal("serializable", await Ccr.OpenNpgsql("own").ExecuteScalarAsync<string>(Show))),
+            async () => Assert.Equal(
+                "serializable",
+                await Ccr.RunAsync(_ => Ccr.OpenNpgsql("own").ExecuteScalarAsync<string>(Show), Strict)),
             () => { });
     }
 

@@ -47,7 +47,7 @@ public sealed class OutsideWarningTests(World world, ITestOutputHelper output) :
             .Concat(leaving.SelectMany(_ => entered, (way, place) => (way, place)))
             .Append(("EnterNothing, a service", "RunAsync"))
             .Concat(Ways.All.Keys.Where(way => !way.Contains("late task", StringComparison.Ordinal))
-                .Select(way => (way, "HTTP+Run"))).Append(("OpenNpgsql in a scope", "HTTP")))
+                .Select(way => (way, "HTTP+Run"))))
         {
             await TryAsync(way, place, commits: false);
             Assert.False(Kinds.Any(), $"{way}, in {place}");

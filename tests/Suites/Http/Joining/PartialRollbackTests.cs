@@ -8,9 +8,6 @@ namespace Ccr.Http.Tests;
 [Trait("Category", "Integration")]
 public sealed class PartialRollbackTests(World world, ITestOutputHelper output) : JoiningTest(world, output)
 {
-    private int Warnings =>
-        Log.Records.Count(one => one.GetStructuredStateValue("OutsideTransaction") == "unsaved-changes");
-
     [Fact]
     public async Task A_part_is_undone_unless_it_has_called_a_service()
     {
@@ -30,23 +27,29 @@ public sealed class PartialRollbackTests(World world, ITestOutputHelper output) 
             Assert.Contains("called a service", Assert.IsType<TransactionAbortedException>(caught).Message);
             Assert.Equal((name, 0), (name, await CountAsync(Depot, row)));
         }
-
-        Assert.Equal(0, Warnings);
     }
 
     [Fact]
-    public async Task Unsaved_changes_of_a_handler_are_logged()
+    public async Task Unsaved_changes_fail_a_transaction_that_has_written_and_every_branch()
     {
-        foreach ((int before, string place) in ((string[])["message", "HTTP+Run"]).Index())
+        foreach ((string name, Place place) in Places)
         {
-            await Places[place](
-                async () =>
-                {
-                    await using Rows db = before == 0 ? new Rows(Ccr) : new OtherRows(Ccr);
-                    db.Add(new Row(NewRow()));
-                },
-                () => { });
-            Assert.Equal((place, before + 1), (place, Warnings));
+            int row = NewRow();
+            Exception error = await Assert.ThrowsAnyAsync<Exception>(() => place(() => ForgetAsync(row), () => { }));
+            Assert.Contains("The Rows has unsaved changes", $"{error}");
+            Assert.Equal((name, 0), (name, await CountAsync(Middle, row)));
+
+            // A consumer has written to its inbox.
+            bool commits = await Record.ExceptionAsync(() => place(() => ForgetAsync(null), () => { })) is null;
+            Assert.Equal((name, name is "RunAsync" or "scope" or "entered"), (name, commits));
+        }
+
+        async Task ForgetAsync(int? written)
+        {
+            await using Rows db = new(Ccr);
+            await db.Set<Row>().CountAsync();
+            db.Add(new Row(NewRow()));
+            await (written is { } row ? InsertAsync(Ccr, row) : Task.CompletedTask);
         }
     }
 
@@ -88,13 +91,10 @@ public sealed class PartialRollbackTests(World world, ITestOutputHelper output) 
 
     private sealed record Row(int Id);
 
-    private class Rows(CcrRuntime ccr)
+    private sealed class Rows(CcrRuntime ccr)
         : DbContext(new DbContextOptionsBuilder().UseNpgsql().UseCcr(ccr.Database("own")).Options)
     {
         protected override void OnModelCreating(ModelBuilder modelBuilder) =>
             modelBuilder.Entity<Row>().ToTable("t").Property(row => row.Id).HasColumnName("id").ValueGeneratedNever();
     }
-
-    /// <summary>Each class gets the warning once.</summary>
-    private sealed class OtherRows(CcrRuntime ccr) : Rows(ccr);
 }

@@ -144,6 +144,54 @@ public sealed class RepeatedEffectTests(World world, ITestOutputHelper output) :
         Assert.Equal(RefusalCode.Deadlock, error.Refusal.Code);
     }
 
+    [Fact]
+    public async Task A_caller_that_stops_waiting_gets_no_second_request()
+    {
+        await StartApiAsync();
+        foreach (Func<Func<Task>, Task> call in (Func<Func<Task>, Task>[])[PostAsync, CallAsync])
+        {
+            // The handler sends its request, and responds only after the rollback.
+            await SendsOnceAsync(Caller, () => ThenConflictAsync(() =>
+            {
+                TaskCompletionSource hasSent = new(TaskCreationOptions.RunContinuationsAsynchronously);
+                _ = Record.ExceptionAsync(() => call(async () =>
+                {
+                    await SendAsync(HttpMethod.Post);
+                    hasSent.SetResult();
+                    await RolledBackAsync();
+                })).AsTask();
+                return hasSent.Task;
+            }));
+
+            // The handler of the first attempt sends its request only after the rollback.
+            (_attempts, _received) = (0, 0);
+            TaskCompletionSource<Exception?> late = new(TaskCreationOptions.RunContinuationsAsynchronously);
+            await Caller.RunAsync(_ => ThenConflictAsync(async () =>
+            {
+                if (_attempts > 0)
+                {
+                    await late.Task;
+                    await call(() => SendAsync(HttpMethod.Post));
+                    return;
+                }
+
+                TaskCompletionSource hasBegun = new(TaskCreationOptions.RunContinuationsAsynchronously);
+                await Task.WhenAny(hasBegun.Task, call(async () =>
+                {
+                    Task rolledBack = RolledBackAsync();
+                    hasBegun.SetResult();
+                    await rolledBack;
+                    late.SetResult(await Record.ExceptionAsync(() => SendAsync(HttpMethod.Post)));
+                }));
+            }));
+            Assert.IsType<TransactionAbortedException>(await late.Task);
+            Assert.Equal(1, _received);
+        }
+
+        static async Task RolledBackAsync() => await Task.Delay(Timeout.Infinite, CcrAmbient.Branch!.Stopped)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
     private async Task SendsOnceAsync(CcrRuntime root, Func<Task> work)
     {
         (_attempts, _received) = (0, 0);

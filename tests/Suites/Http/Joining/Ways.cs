@@ -38,7 +38,7 @@ internal sealed class Ways(CcrRuntime ccr, NpgsqlDataSource driver, string conne
         ["a driver's connection, alone"] = row => WriteAsync(driver.CreateConnection(), row),
         ["a driver's connection"] = row => BesideCcrAsync(() => WriteAsync(driver.CreateConnection(), row)),
         ["two of them, only reading"] = _ => BesideCcrAsync(ReadTwiceAsync),
-        ["a driver's, opened earlier"] = row => InsertAsync(_openedEarlier, row),
+        ["a driver's, opened earlier"] = row => BesideCcrAsync(() => InsertAsync(_openedEarlier, row)),
         ["a driver's, Enlist=false"] =
             row => WriteAsync(new NpgsqlConnection($"{connectionString};Enlist=false;Pooling=false"), row),
         ["Source"] = row => WriteAsync(ccr.Database("own").Source.CreateConnection(), row),

@@ -44,7 +44,7 @@ public sealed class TemplateTests : IDisposable
             """);
         Assert.DoesNotContain("CCR102", await terminal.RunAsync("dotnet build"));
 
-        Assert.Contains("warning CCR102", await terminal.RunAsync($"{Add("Ccr.Analyzers")}\ndotnet build"));
+        Assert.Contains("error CCR102", await terminal.RunAsync($"{Add("Ccr.Analyzers")}\ndotnet build || true"));
     }
 
     private static string Add(string id) => $"dotnet add package {id} --version {Checkout.Version} --no-restore";

@@ -65,15 +65,16 @@ public sealed class RepeatedWriteTests(Servers servers, ITestOutputHelper output
 
     /// <summary>MySqlConnector 3 does not show whether such a connection opts out.</summary>
     [Fact]
-    public async Task A_write_on_a_MariaDB_connection_without_a_pool_commits_but_is_not_repeated()
+    public async Task A_write_on_a_MariaDB_connection_without_a_pool_fails_the_transaction_unless_it_is_suppressed()
     {
         Db orders = await DatabaseAsync("orders", isMariaDb: true);
         await using CcrRuntime ccr = await StartAsync([orders]);
         await using MySqlConnection own = new($"{orders.Text};Pooling=false;AutoEnlist=false");
         await own.OpenAsync();
+        await using MySqlBatch batch = new(own) { BatchCommands = { new MySqlBatchCommand(Insert) } };
 
-        await ccr.RunAsync(_ => own.ExecuteAsync(Insert));
-        await Assert.ThrowsAsync<CcrRefusedException>(() => RunTwiceAsync(ccr, () => own.ExecuteAsync(Insert)));
+        await Assert.ThrowsAsync<CcrRefusedException>(() => ccr.RunAsync(_ => own.ExecuteAsync(Insert)));
+        await Assert.ThrowsAsync<CcrRefusedException>(() => RunTwiceAsync(ccr, () => batch.ExecuteNonQueryAsync()));
         await RunTwiceAsync(ccr, async () =>
         {
             using TransactionScope outside =

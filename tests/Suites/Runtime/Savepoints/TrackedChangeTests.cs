@@ -79,7 +79,6 @@ public sealed class TrackedChangeTests(Servers servers, ITestOutputHelper output
             },
             new CcrRunOptions { ShouldRetry = (error, _) => error is FormatException });
         Assert.Equal(3, await db.Set<Tag>().CountAsync());
-        Assert.Empty(Seen.Lines("SaveChanges"));
     }
 
     [Fact]
@@ -94,13 +93,12 @@ public sealed class TrackedChangeTests(Servers servers, ITestOutputHelper output
         Exception error = await Assert.ThrowsAsync<TransactionAbortedException>(
             () => ccr.RunAsync(_ => UndoAsync(ccr, () => db.SaveChangesAsync())));
         Assert.Contains("from before the transaction", error.Message);
-        Assert.Empty(Seen.Lines("was not undone"));
-        await ccr.RunAsync(async _ =>
+        error = await Assert.ThrowsAnyAsync<Exception>(() => ccr.RunAsync(async _ =>
         {
             await UndoAsync(ccr, () => Task.FromResult(basket.Version++));
-            db.ChangeTracker.DetectChanges();
-        });
-        Assert.Single(Seen.Lines("was not undone"));
+            await Assert.ThrowsAsync<TransactionAbortedException>(() => db.SaveChangesAsync(CancellationToken.None));
+        }));
+        Assert.Contains("may have made that change", error.Message);
     }
 
     [Fact]
@@ -129,11 +127,17 @@ public sealed class TrackedChangeTests(Servers servers, ITestOutputHelper output
         await using BasketContext kept = pool.CreateDbContext();
         await ccr.RunAsync(cancel => kept.Add(new Tag()).Context.SaveChangesAsync(false, cancel));
         kept.ChangeTracker.AcceptAllChanges();
-        Assert.Empty(Seen.Lines("SaveChanges"));
-        await ccr.RunAsync(_ => Task.FromResult(kept.Add(new Tag())));
-        await ccr.RunAsync(_ => Task.FromResult(kept.Add(new Tag())));
-        Assert.Contains(nameof(BasketContext), Assert.Single(Seen.Lines("SaveChanges")));
+        await ccr.RunAsync(_ => Task.FromResult(kept.Add(new Tag()))); // it has written nothing else
+        await ccr.RunAsync(_ => ThenWriteAsync(kept.Set<Tag>().ToList())); // the change is from before the work
+        TransactionAbortedException error = await Assert.ThrowsAsync<TransactionAbortedException>(
+            () => ccr.RunAsync(_ => ThenWriteAsync(kept.Add(new Tag()))));
+        Assert.Contains($"The {nameof(BasketContext)} has unsaved changes", error.Message);
+        kept.ChangeTracker.Clear();
+        await ccr.RunAsync(async cancel => await ThenWriteAsync(await Assert.ThrowsAsync<DbUpdateException>(
+            () => kept.Add(new Tag { Id = 1 }).Context.SaveChangesAsync(cancel))));
         Assert.Equal(3, await kept.Set<Tag>().CountAsync());
+
+        async Task ThenWriteAsync(object before) => await InsertAsync(await ccr.OpenAsync("orders"), 1);
     }
 
     private async Task<CcrRuntime> StartSeededAsync()

@@ -87,6 +87,11 @@ internal sealed record WaitReport(long Sender, IReadOnlyList<WaitChain> Chains) 
     /// <summary>The error of a victim. It is a proposal on its way to the root, and a command from the root.</summary>
     public string? Victim { get; init; }
 
+    /// <summary>
+    /// What the sender's work does that a retry would repeat. Such a report has nothing else, and ends at the root.
+    /// </summary>
+    public string? Effect { get; init; }
+
     /// <summary>False for a report that its receiver must ignore.</summary>
     public bool IsWithinLimits =>
         Chains.Count <= Limits.WaitChainsMax && Chains.All(static chain => chain.IsWithinLimits);
@@ -105,6 +110,11 @@ internal sealed record WaitReport(long Sender, IReadOnlyList<WaitChain> Chains) 
             writer.WriteClipped(C5, Victim);
         }
 
+        if (Effect is not null)
+        {
+            writer.WriteClipped(C6, Effect);
+        }
+
         writer.End(mark);
     }
 
@@ -117,6 +127,7 @@ internal sealed record WaitReport(long Sender, IReadOnlyList<WaitChain> Chains) 
             Asks = inner.ReadFlag(C3),
             Holds = inner.ReadFlag(C4),
             Victim = inner.ReadOptionalText(C5),
+            Effect = inner.ReadOptionalText(C6),
         };
         inner.End();
         return value;
