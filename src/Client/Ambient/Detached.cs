@@ -1,3 +1,5 @@
+using Ccr.Client.Escapes;
+
 namespace Ccr.Client.Ambient;
 
 /// <summary>
@@ -9,7 +11,8 @@ internal static class Detached
     public static T Run<T>(Func<T> code)
     {
         WorkPlace place = TransactionContext.Locate();
-        bool isFree = place is WorkPlace.None && RunAttempt.Fence is null && EscapedWrites.Unentered is null;
+        bool isFree = place is WorkPlace.None && RunAttempt.Fence is null && EscapedWrites.Unentered is null
+            && LibraryTransaction.Current is null;
         if (isFree || place is WorkPlace.CompletedScope)
         {
             return code();

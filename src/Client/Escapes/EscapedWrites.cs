@@ -1,11 +1,13 @@
+using System.Data.Common;
 using System.Transactions;
 using Ccr.Client.Ambient;
+using Ccr.Client.Escapes;
 
 namespace Ccr.Client;
 
 /// <summary>
 /// Rejects writes that would commit on their own, although their code seems to be in a transaction: those of a failed
-/// attempt of RunAsync, and those beside an open transaction that is not ambient.
+/// attempt of RunAsync, and those beside an open transaction that is not ambient, or is a library's own.
 /// </summary>
 internal static class EscapedWrites
 {
@@ -18,9 +20,7 @@ internal static class EscapedWrites
     /// <summary>
     /// True if writes of the running code must be checked. Read this property only outside a transaction.
     /// </summary>
-    public static bool AreWatched => (Fence is { HasCommitted: false } || Unentered is not null)
-        && TransactionContext.Locate() is WorkPlace.None or WorkPlace.Outlived { Scope: null }
-        && CurrentScope.Find().Scope is null;
+    public static bool AreWatched => IsBesideAction || (LibraryTransaction.Current is not null && IsOutside);
 
     /// <summary>
     /// The open transaction that the running code has begun. A task that was started in a later scope, such as one with
@@ -28,6 +28,16 @@ internal static class EscapedWrites
     /// </summary>
     public static AtomicAction? Unentered =>
         Latest.Value?.Open is { } begun && begun.ScopeKey == CurrentScope.Key ? begun.Action : null;
+
+    private static bool IsBesideAction => (Fence is { HasCommitted: false } || Unentered is not null)
+        && IsOutside && CurrentScope.Find().Scope is null;
+
+    private static bool IsOutside =>
+        TransactionContext.Locate() is WorkPlace.None or WorkPlace.Outlived { Scope: null };
+
+    /// <summary>Like <see cref="AreWatched"/>, but false for the session of a library's own transaction.</summary>
+    public static bool AreWatchedOn(DbConnection session) =>
+        IsBesideAction || (LibraryTransaction.Current is { } library && IsOutside && !library.Covers(session));
 
     /// <summary>
     /// Records a transaction that the program is beginning. The caller must not be an async method, because the
@@ -44,7 +54,9 @@ internal static class EscapedWrites
     /// <summary>True if the running code may only read. Call it only if <see cref="AreWatched"/> is true.</summary>
     /// <param name="target">The database or service.</param>
     public static ValueTask<bool> AreForbiddenAsync(string target) =>
-        Unentered is not null ? new(true) : Fence?.ForbidsWriteAsync(target) ?? default;
+        Unentered is not null || LibraryTransaction.Current is not null
+            ? new(true)
+            : Fence?.ForbidsWriteAsync(target) ?? default;
 
     /// <summary>Call it before a write that is about to commit on its own.</summary>
     /// <param name="target">The database or service.</param>
@@ -101,6 +113,12 @@ internal static class EscapedWrites
                 + "BeginAsync or CcrClient. That transaction is not ambient. To make the write part of it, put it in "
                 + "using (CcrAmbient.Enter(action)), or use CcrRuntime.RunAsync. If it is meant to commit on its own, "
                 + "put it in using (CcrAmbient.EnterNothing()).");
+        }
+
+        if (LibraryTransaction.Current is { } library)
+        {
+            throw new InvalidOperationException(
+                $"Nothing was written to {target}: the write would commit on its own. {library.Advice}");
         }
     }
 

@@ -36,7 +36,7 @@ internal sealed class OutsideStatements(XaDatabase database, DbConnection sessio
     public async ValueTask BeforeStatementAsync(
         SqlScript statement, bool callsRoutine, DbTransaction? transaction, bool blocks)
     {
-        bool isWatched = EscapedWrites.AreWatched;
+        bool isWatched = EscapedWrites.AreWatchedOn(session);
         await (transaction is null ? EndReadOnlyAsync(blocks) : Task.CompletedTask).ConfigureAwait(false);
         if (!isWatched)
         {
@@ -64,7 +64,7 @@ internal sealed class OutsideStatements(XaDatabase database, DbConnection sessio
     /// <summary>Called before the application begins a transaction on the connection.</summary>
     public async Task BeforeTransactionAsync(bool blocks)
     {
-        bool isWatched = EscapedWrites.AreWatched;
+        bool isWatched = EscapedWrites.AreWatchedOn(session);
         await EndReadOnlyAsync(blocks).ConfigureAwait(false);
         if (isWatched && ReadOnly is { InTransaction: null } sql
             && await EscapedWrites.AreForbiddenAsync(database.Name).ConfigureAwait(false))

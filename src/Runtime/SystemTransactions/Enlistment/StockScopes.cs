@@ -52,8 +52,8 @@ internal sealed partial class StockScopes(CcrTransactions owner)
         WorkPlace place = TransactionContext.Locate();
         if (place.FindOpen() is null)
         {
-            if (!OptsOut(command) && AmbientScopes.Databases.FirstOrDefault(one => ConnectsTo(one, connection))
-                is { } database)
+            if (!OptsOut(command) && EscapedWrites.AreWatchedOn(connection)
+                && AmbientScopes.Databases.FirstOrDefault(one => ConnectsTo(one, connection)) is { } database)
             {
                 EscapedWrites.Check(database.Name);
             }
