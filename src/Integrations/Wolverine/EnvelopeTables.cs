@@ -23,7 +23,8 @@ internal sealed class EnvelopeTables(MessageBus bus, string database)
 
     private IMessageDatabase Store => bus.Storage as IMessageDatabase ?? throw new InvalidOperationException(
         $"UseCcrTransactions needs Wolverine's message store in the database {database} alone, but it is a "
-        + $"{bus.Storage.GetType().Name}.");
+        + $"{bus.Storage.GetType().Name}. Add that store. If a crash may lose this message, give its endpoint "
+        + "BufferedInMemory() instead of a durable mode.");
 
     /// <summary>True if the message was stored in a savepoint that was rolled back.</summary>
     public bool IsUndone(Envelope envelope) => _isUndone.TryGetValue(envelope, out Func<bool>? isUndone) && isUndone();

@@ -40,7 +40,6 @@ internal sealed class TransactionFrame(HandlerPlan plan) : HandlerFrame
     {
         if (plan.HasOwnTransaction)
         {
-            plan.WarnIfOwnTransaction();
             Next?.GenerateCode(method, writer);
             return;
         }
@@ -117,7 +116,7 @@ internal sealed class AfterCommitFrame(HandlerPlan plan) : HandlerFrame
 {
     public override void GenerateCode(GeneratedMethod method, ISourceWriter writer)
     {
-        if (plan.HasOwnTransaction || plan.Chain.PostCommitPostprocessors.Count == 1)
+        if (plan.HasOwnTransaction || plan.Chain.PostCommitPostprocessors[^1] == this)
         {
             Next?.GenerateCode(method, writer);
             return;

@@ -1,12 +1,12 @@
 using System.Data;
 using System.Reflection;
 using Ccr.Client;
+using Ccr.Wolverine;
 using JasperFx;
 using JasperFx.CodeGeneration.Frames;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 using Wolverine;
 using Wolverine.Attributes;
 using Wolverine.Persistence;
@@ -20,17 +20,12 @@ namespace Ccr.Messaging;
 /// What one handler needs from its transaction. The types of Wolverine's EF Core package are found by name, because a
 /// reference to it would give every application EF Core's design tools.
 /// </summary>
-internal sealed class HandlerPlan(
-    HandlerChain chain, IServiceContainer container, WolverineOptions options, ILogger logger)
+internal sealed class HandlerPlan(HandlerChain chain, IServiceContainer container, WolverineOptions options)
 {
-    private const string EfCoreTag = "uses_efcore_transaction";
-
     private Type? _contextOfActions;
-    private bool _hasWarned, _hasContextWithoutCcr;
+    private bool _hasContextWithoutCcr;
 
     public HandlerChain Chain => chain;
-
-    public string Name => string.Join(", ", chain.Handlers.Select(one => $"{one.HandlerType.Name}.{one.Method.Name}"));
 
     public bool IsTransactional => !chain.HasAttribute<NonTransactionalAttribute>();
 
@@ -64,8 +59,16 @@ internal sealed class HandlerPlan(
     /// True if the handler has Wolverine's own transaction. The value is final only when the code is generated, because
     /// attributes and other policies are applied later.
     /// </summary>
-    public bool HasOwnTransaction => chain.IsTransactional || chain.Postprocessors.OfType<FlushOutgoingMessages>().Any()
-        || (chain.Tags.ContainsKey(EfCoreTag) && _contextOfActions is null);
+    public bool HasOwnTransaction => chain is SagaChain || chain.IsTransactional
+        || chain.Postprocessors.OfType<FlushOutgoingMessages>().Any()
+        || (chain.HasEfCoreTransaction && _contextOfActions is null);
+
+    /// <summary>The reason for Wolverine's own transaction. Null if the handler has none so far.</summary>
+    public string? OwnTransactionReason => OwnFeature ?? (!HasOwnTransaction ? null
+        : _hasContextWithoutCcr ? "a storage action on a DbContext that lacks UseCcr"
+        : "Wolverine's transactional middleware");
+
+    public bool IsDeduplicated => chain.Deduplication is not null || Attributes.OfType<DeduplicatedAttribute>().Any();
 
     private IEnumerable<Type> Dependencies => chain.ServiceDependencies(container, Type.EmptyTypes);
 
@@ -83,15 +86,12 @@ internal sealed class HandlerPlan(
         ? "AutoApplyTransactions"
         : null;
 
-    public bool Has(NamedMember attribute) => Attributes.Any(attribute.IsTypeOf);
-
     /// <summary>
     /// Replaces the Wolverine transaction that a returned storage action adds with Ccr's transaction.
     /// </summary>
     public void TakeOverStorageActions()
     {
-        MethodCall? save = chain.Postprocessors.OfType<MethodCall>().FirstOrDefault(
-            call => IsContext(call.HandlerType) && call.Method.Name == MessagingNames.SaveChanges.Name);
+        MethodCall? save = chain.SaveOfContext;
         if (!IsTransactional || OwnFeature is not null || save is null)
         {
             return;
@@ -112,22 +112,6 @@ internal sealed class HandlerPlan(
         }
 
         static bool IsEfCoreFrame(Frame frame) => MessagingNames.TransactionFrames.Any(one => one.IsTypeOf(frame));
-    }
-
-    /// <summary>Returns true if the handler keeps Wolverine's transaction, and logs that once.</summary>
-    /// <param name="attribute">An attribute that will add that transaction when the code is generated.</param>
-    public bool WarnIfOwnTransaction(string? attribute = null)
-    {
-        string? feature = OwnFeature ?? attribute ?? (!HasOwnTransaction ? null
-            : _hasContextWithoutCcr ? "Wolverine's transaction on a DbContext that lacks UseCcr"
-            : "Wolverine's transactional middleware");
-        if (feature is not null && !_hasWarned && IsTransactional && chain.Handlers.Count > 0)
-        {
-            _hasWarned = true;
-            WolverineLog.HandlerHasOwnTransaction(logger, Name, feature);
-        }
-
-        return feature is not null;
     }
 
     private static bool IsContext(Type type) => type.IsAssignableTo(typeof(DbContext));

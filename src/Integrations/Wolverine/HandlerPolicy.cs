@@ -1,6 +1,6 @@
 using System.Reflection;
 using System.Transactions;
-using Ccr.Client;
+using Ccr.Wolverine;
 using JasperFx;
 using JasperFx.CodeGeneration;
 using JasperFx.CodeGeneration.Frames;
@@ -31,14 +31,13 @@ internal sealed class HandlerPolicy(string database, WolverineOptions options) :
         HandlerGraph graph = container.Services.GetRequiredService<HandlerGraph>();
         foreach (HandlerChain chain in chains.Where(one => !IsOfWolverine(one.MessageType)))
         {
-            HandlerPlan plan = new(chain, container, options, logger);
+            HandlerPlan plan = new(chain, container, options);
             plan.TakeOverStorageActions();
 
             // Wolverine runs these callbacks after all policies, also those that were added after this one.
             graph.ConfigureHandlerForMessage(chain.MessageType, _ =>
             {
-                if (plan.IsTransactional
-                    && !plan.WarnIfOwnTransaction(TransactionAttributes.Find(chain, graph, rules, container)))
+                if (plan.IsTransactional && plan.OwnTransactionReason is null)
                 {
                     WarnOfLimits(plan, logger);
                 }
@@ -48,6 +47,8 @@ internal sealed class HandlerPolicy(string database, WolverineOptions options) :
             {
                 AddFrames(plan);
             }
+
+            OwnTransactionFrame.AddTo(chain, () => plan.HasOwnTransaction ? plan.OwnTransactionReason : null);
         }
     }
 
@@ -78,24 +79,24 @@ internal sealed class HandlerPolicy(string database, WolverineOptions options) :
 
     private static void WarnOfLimits(HandlerPlan plan, ILogger logger)
     {
-        if (plan.Chain.Deduplication is not null || plan.Has(MessagingNames.Deduplicated))
+        if (plan.IsDeduplicated)
         {
             WolverineLog.FeatureIsLimited(
-                logger, plan.Name, "[Deduplicated]",
+                logger, plan.Chain.HandlerName, "[Deduplicated]",
                 "Wolverine stores its claim outside the Ccr transaction. Use Ccr's inbox with that ID instead.");
         }
 
         if (plan.HasOtherStore)
         {
             WolverineLog.FeatureIsLimited(
-                logger, plan.Name, "a store of a tenant, or an ancillary store",
+                logger, plan.Chain.HandlerName, "a store of a tenant, or an ancillary store",
                 "That store is not part of the Ccr transaction.");
         }
 
         if (TransactionManager.MaximumTimeout is { Ticks: > 0 } limit && plan.TimeoutSeconds > limit.TotalSeconds)
         {
             WolverineLog.FeatureIsLimited(
-                logger, plan.Name, $"a timeout of {plan.TimeoutSeconds} s",
+                logger, plan.Chain.HandlerName, $"a timeout of {plan.TimeoutSeconds} s",
                 $"Its transaction ends after TransactionManager.MaximumTimeout, which is {limit.TotalSeconds} s.");
         }
     }

@@ -1,6 +1,10 @@
 using System.ComponentModel;
+using System.Data.Common;
 using System.Transactions;
 using Ccr.Client;
+using Ccr.Client.Escapes;
+using Ccr.Resources.Xa;
+using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
 using Wolverine;
 using Wolverine.Persistence.Durability;
@@ -73,12 +77,36 @@ public sealed class HandlerTransaction
         context.Runtime.Services.GetRequiredService<CcrRuntime>().AfterCommit(methods);
     }
 
+    /// <summary>
+    /// Lets the calling method write only in Wolverine's own transaction, until the result is disposed of.
+    /// </summary>
+    /// <param name="handler">The name of the handler or the endpoint.</param>
+    /// <param name="reason">The feature that has given it Wolverine's transaction.</param>
+    /// <param name="context">The context that has this transaction, if there is one.</param>
+    public static IDisposable GuardOwn(string handler, string reason, DbContext? context) => LibraryTransaction.Begin(
+        $"{handler} has Wolverine's transaction, because of {reason}, and that covers only one connection. Send a "
+        + "message to a handler that makes the write in Ccr's transaction. A handler gets that transaction unless it "
+        + "is a saga, or has AutoApplyTransactions or [Transactional]. If the write is meant to stay when the handler "
+        + "fails, put it in CcrRuntime.RunAsync.",
+        session => context is not null && context.Database.IsRelational() && session == SessionOf(context));
+
+    private static DbConnection SessionOf(DbContext context)
+    {
+        DbConnection connection = context.Database.GetDbConnection();
+        return (connection as IStatementOwner)?.Outside?.Session ?? connection;
+    }
+
     private static async Task RunCoreAsync(
         MessageContext context, CcrRunOptions? options, Func<CancellationToken, Task> handle,
         CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(context);
         ArgumentNullException.ThrowIfNull(handle);
+        if (context.Envelope?.Destination is not null)
+        {
+            LibraryTransaction.Leave(); // a queue's worker may have inherited that of another handler
+        }
+
         try
         {
             await (options is not null

@@ -1,5 +1,6 @@
 using Ccr.Client;
 using Ccr.Client.Ambient;
+using Ccr.Wolverine;
 using Wolverine;
 using Wolverine.Runtime;
 
@@ -26,6 +27,11 @@ internal sealed class PublishRule(string database) : IEnvelopeRule
 
         WorkPlace place = TransactionContext.Locate();
         object? current = place is not WorkPlace.InRequest && place.Scope is { } scope ? scope : place.Join()?.Identity;
+        if (current is not null)
+        {
+            DurableEndpoints.ThrowIfOnlyListener(bus, outgoing);
+        }
+
         if (bus.Transaction is TransactionOutbox enlisted && enlisted.TryAdd(current, outgoing))
         {
             return;

@@ -5,11 +5,6 @@ namespace Ccr.Messaging;
 /// <summary>The log events about Wolverine's features.</summary>
 internal static partial class WolverineLog
 {
-    /// <summary>A Wolverine handler or endpoint gets no Ccr transaction.</summary>
-    /// <remarks>Remove the named feature. Do not write a second database in it.</remarks>
-    [LoggerMessage(1620, LogLevel.Warning, "The handler {Handler} gets no Ccr transaction, because of {Feature}.")]
-    public static partial void HandlerHasOwnTransaction(ILogger logger, string handler, string feature);
-
     /// <summary>A Wolverine handler uses a feature that Ccr's transaction does not cover.</summary>
     /// <remarks>Read the message. Do not rely on that feature for atomicity.</remarks>
     [LoggerMessage(1621, LogLevel.Warning, "The handler {Handler} uses {Feature}. {Limit}")]

@@ -1,3 +1,4 @@
+using System.Reflection;
 using System.Runtime.CompilerServices;
 using Ccr.Client;
 using Microsoft.Extensions.DependencyInjection;
@@ -20,15 +21,16 @@ internal sealed class MessageLibraries(IServiceCollection services, IServiceProv
     public static void NoteCap(IServiceCollection services) => services.AddSingleton<JoinedCap>();
 
     /// <exception cref="InvalidOperationException">A library has neither its line of setup, nor an opt-out.</exception>
+    /// <exception cref="NotSupportedException">A library lacks the type by which Ccr recognizes it.</exception>
     public void Check()
     {
-        if (!code.AllowsWolverineOutside && Find(MessagingNames.WolverineOptions) is { } options
+        if (!code.AllowsWolverineOutside && Find(MessagingNames.WolverineHost) is { } options
             && !JoinedWolverines.TryGetValue(provider.GetRequiredService(options), out _))
         {
             throw Rejection("Wolverine", "Ccr.Wolverine", "UseWolverine", nameof(code.AllowWolverineOutside));
         }
 
-        if (!code.AllowsCapOutside && Find(MessagingNames.CapPublisher) is not null
+        if (!code.AllowsCapOutside && Find(MessagingNames.CapHost) is not null
             && provider.GetService<JoinedCap>() is null)
         {
             throw Rejection("CAP", "Ccr.Cap", "AddCap", nameof(code.AllowCapOutside));
@@ -41,8 +43,18 @@ internal sealed class MessageLibraries(IServiceCollection services, IServiceProv
             + $"database that has {library}'s tables. If no Ccr transaction sends through {library}, call "
             + $"ccr.{optOut}() in AddCcr instead.");
 
-    private Type? Find(NamedMember service) => services.Select(one => one.ServiceType)
-        .FirstOrDefault(type => service.IsNameOf(type) && type.FullName == service.TypeName);
+    /// <summary>Returns the row's type if it is a service. Throws if a service's library lacks that type.</summary>
+    private Type? Find(LibraryUse host)
+    {
+        Type[] types = [.. services.Select(one => one.ServiceType)];
+        foreach (Assembly library in types.Select(type => type.Assembly).Distinct()
+            .Where(one => one.GetName().Name == host.Library))
+        {
+            host.Require(library);
+        }
+
+        return Array.Find(types, type => host.Members[0].IsNameOf(type) && type.FullName == host.Members[0].TypeName);
+    }
 
     private sealed class JoinedCap;
 }

@@ -19,11 +19,9 @@ public static class WolverineWorker
         {
             options.PersistMessagesWithPostgresql(settings.Orders, "wolverine");
             options.UseCcrTransactions("orders");
-
-            // Without confirms a kill loses the replies that have left the outbox, and not yet reached the broker.
             options.UseRabbitMq(settings.Broker).DisableDeadLetterQueueing();
             options.ListenToRabbitQueue(Queues.Orders).DefaultIncomingMessage<Order>().UseDurableInbox();
-            options.PublishMessage<Reply>().ToRabbitQueue(Queues.Replies).UseDurableOutbox();
+            options.PublishMessage<Reply>().ToRabbitQueue(Queues.Replies);
             options.OnException<DeclinedException>().Discard();
             options.OnAnyException().ScheduleRetryIndefinitely(TimeSpan.FromSeconds(1));
             options.Durability.Mode = DurabilityMode.Solo;

@@ -1,4 +1,6 @@
 using System.Collections;
+using System.Reflection;
+using System.Reflection.Emit;
 using Ccr.Client;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -45,6 +47,23 @@ public sealed class LibrarySetupTests : IDisposable
         Assert.NotNull(host.Services.GetRequiredService<CcrRuntime>().Client.Manager);
     }
 
+    [Theory]
+    [InlineData("Wolverine")]
+    [InlineData("DotNetCore.CAP")]
+    public async Task A_version_that_Ccr_cannot_recognize_fails_the_start(string library)
+    {
+        AssemblyName name = new($"{library}, Version=99.1.0.0");
+        Type renamed = AssemblyBuilder.DefineDynamicAssembly(name, AssemblyBuilderAccess.RunAndCollect)
+            .DefineDynamicModule(library).DefineType("Renamed", TypeAttributes.Public).CreateType();
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
+        builder.Services.AddCcr(ccr => ccr.UseLog(_folder.FullName)).AddSingleton(renamed);
+        using IHost host = builder.Build();
+
+        Exception refusal = await Assert.ThrowsAsync<NotSupportedException>(() => StartCcrAsync(host));
+
+        Assert.Contains($"{library}, Version=99.1.0.0", refusal.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task The_line_may_be_in_an_extension_of_Wolverine()
     {
@@ -57,7 +76,7 @@ public sealed class LibrarySetupTests : IDisposable
     }
 
     [Fact]
-    public async Task Wolverine_waits_for_the_confirms_of_each_broker()
+    public async Task Wolverine_waits_for_the_confirms_of_each_broker_and_needs_a_store()
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
         await using PostgreSqlCluster server = await PostgreSqlCluster.StartNewAsync();
@@ -84,6 +103,13 @@ public sealed class LibrarySetupTests : IDisposable
             select (RabbitMqTransport)MessagingNames.TenantTransport.ValueOf(one)!);
         Assert.Equal(["True True 1", "True True 7"], brokers.Select(ChannelOf).Order());
         Assert.Equal("True True 1", ChannelOf(tenant));
+
+        // This host has no message store, so a crash would lose a message of a transaction.
+        IDestinationEndpoint queue = host.MessageBus().EndpointFor(new Uri("local://usual"));
+        await queue.SendAsync(new Noted(1));
+        Exception refusal = await Assert.ThrowsAsync<InvalidOperationException>(() => host.Services
+            .GetRequiredService<CcrRuntime>().RunAsync(async _ => await queue.SendAsync(new Noted(2))));
+        Assert.Contains("message store", refusal.Message, StringComparison.Ordinal);
         await host.StopAsync();
     }
 

@@ -129,13 +129,8 @@ public sealed class WolverineFeatureTests(FeatureShop ccr, OwnTransactionShop ow
     }
 
     [Fact]
-    public void The_start_names_the_handlers_and_endpoints_that_get_no_Ccr_transaction() => Assert.Equal(
-        [
-            "ItemEndpoints.Own: being an endpoint, and no message handler",
-            "ItemEndpoints.Unsaved: being an endpoint, and no message handler",
-            "Purchase.Handle: its saga", "Purchase.Start: its saga", "Work.Handle: [Transactional]",
-        ],
-        WarningShop.WarningsOf(ccr));
+    public void The_start_names_an_endpoint_whose_context_nothing_saves() =>
+        Assert.Equal(["ItemEndpoints.Unsaved: a context or a session in an endpoint"], WarningShop.WarningsOf(ccr));
 
     [Fact]
     public void The_libraries_have_the_members_of_the_name_table() => Assert.All(

@@ -9,19 +9,11 @@ public sealed class WolverineWarningTests
     private const string OtherStore = "a store of a tenant, or an ancillary store";
 
     [Fact]
-    public async Task The_start_names_the_attributes_and_contexts_of_single_handlers() => Assert.Equal(
-        [
-            "Deduplicating.Handle: [Deduplicated]", "OfMethod.Handle: [Aggregate]", "OfParameter.Handle: [Written]",
-            "Slow.Handle: a timeout of 3600 s",
-            "WithoutUseCcr.Handle: Wolverine's transaction on a DbContext that lacks UseCcr",
-        ],
-        await WarningsAsync(
-            "", typeof(Ordinary), typeof(OfMethod), typeof(OfParameter), typeof(WithoutUseCcr), typeof(Deduplicating),
-            typeof(Slow)));
+    public async Task The_start_names_the_attributes_of_single_handlers() => Assert.Equal(
+        ["Deduplicating.Handle: [Deduplicated]", "Slow.Handle: a timeout of 3600 s"],
+        await WarningsAsync("", typeof(Ordinary), typeof(Deduplicating), typeof(Slow)));
 
     [Theory]
-    [InlineData("auto", typeof(Ordinary), "AutoApplyTransactions")]
-    [InlineData("policy", typeof(Ordinary), "Wolverine's transactional middleware")]
     [InlineData("tenants", typeof(Ordinary), OtherStore)]
     [InlineData("ancillary", typeof(OfOtherStore), OtherStore)]
     public async Task The_start_names_a_setting_that_follows_UseCcrTransactions(

@@ -2,6 +2,7 @@ using System.Reflection;
 using Ccr.Client;
 using Microsoft.Extensions.Logging;
 using Wolverine;
+using Wolverine.Configuration;
 using Wolverine.Runtime;
 using Wolverine.Transports;
 
@@ -18,6 +19,8 @@ internal static class WolverinePrivateApi
     public static void Check(ILogger logger)
     {
         MessagingNames.Batches.Require(typeof(Envelope).Assembly);
+        MessagingNames.Features.Require(typeof(Envelope).Assembly);
+        MessagingNames.Modes.Require(typeof(Envelope).Assembly);
         MessagingNames.Contexts.Require(EfCorePackage);
         foreach ((_, string problem) in NameTable.Problems(MessagingNames.Rows))
         {
@@ -27,6 +30,11 @@ internal static class WolverinePrivateApi
 
     /// <summary>The members of a batch. Null unless the envelope stands for a batch.</summary>
     public static Envelope[]? MembersOf(Envelope envelope) => MessagingNames.Batch.ValueOf(envelope) as Envelope[];
+
+    /// <summary>True if the program has called BufferedInMemory, which is also the default of some endpoints.</summary>
+    public static bool HasChosenMemory(Endpoint endpoint) => endpoint.Mode == EndpointMode.BufferedInMemory
+        && (MessagingNames.ListenerMode.ValueOf(endpoint) is EndpointMode.BufferedInMemory
+            || MessagingNames.SenderMode.ValueOf(endpoint) is EndpointMode.BufferedInMemory);
 
     /// <summary>The channel that completes or reschedules the context's message.</summary>
     public static IChannelCallback? ChannelOf(MessageContext context) =>

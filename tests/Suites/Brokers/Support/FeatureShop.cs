@@ -234,7 +234,8 @@ public class FeatureShop : Shop
     protected override async Task StartAsync()
     {
         await Server.ExecuteAsync("ALTER TABLE sales ADD CHECK (id > 0)", "orders");
-        Application.MapWolverineEndpoints();
+        Application.MapWolverineEndpoints(
+            http => http.CustomizeHttpEndpointDiscovery(one => one.Excludes.WithNameSuffix(nameof(Support.Jobs))));
         await base.StartAsync();
     }
 }

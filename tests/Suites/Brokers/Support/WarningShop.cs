@@ -1,44 +1,14 @@
-using System.Reflection;
 using System.Text.RegularExpressions;
-using JasperFx;
-using JasperFx.CodeGeneration;
-using JasperFx.CodeGeneration.Model;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Wolverine;
 using Wolverine.Attributes;
-using Wolverine.Configuration;
 using Wolverine.EntityFrameworkCore;
-using Wolverine.Persistence;
 using Wolverine.Persistence.Durability;
 using Wolverine.Postgresql;
 
 namespace Ccr.Brokers.Tests.Features;
-
-/// <summary>Adds Wolverine's transaction when the handler's code is generated, as Marten's attributes do.</summary>
-public sealed class AggregateAttribute : ModifyChainAttribute
-{
-    public override void Modify(IChain chain, GenerationRules rules, IServiceContainer container) =>
-        new TransactionalAttribute().Modify(chain, rules, container);
-}
-
-public sealed class WrittenAttribute : WolverineParameterAttribute
-{
-    public override Variable Modify(
-        IChain chain, ParameterInfo parameter, IServiceContainer container, GenerationRules rules)
-    {
-        new TransactionalAttribute().Modify(chain, rules, container);
-        return Constant.For(0);
-    }
-}
-
-/// <summary>Gives every handler Wolverine's transaction, as a package's policy may.</summary>
-public sealed class LatePolicy : IChainPolicy
-{
-    public void Apply(IReadOnlyList<IChain> chains, GenerationRules rules, IServiceContainer container) =>
-        chains.ToList().ForEach(chain => new TransactionalAttribute().Modify(chain, rules, container));
-}
 
 public sealed class PlainContext(DbContextOptions<PlainContext> options) : DbContext(options)
 {
@@ -48,24 +18,6 @@ public sealed class PlainContext(DbContextOptions<PlainContext> options) : DbCon
 public static class Ordinary
 {
     public static void Handle(Plain plain, ItemsContext orders) => orders.Add(new Item(plain.Id));
-}
-
-public static class OfMethod
-{
-    [Aggregate]
-    public static void Handle(Caught caught, ItemsContext orders) => orders.Add(new Item(caught.Id));
-}
-
-public static class OfParameter
-{
-    public static void Handle(Raising raising, [Written] int offset, ItemsContext orders) =>
-        orders.Add(new Item(raising.Id + offset));
-}
-
-public static class WithoutUseCcr
-{
-    public static Insert<Item> Handle(Inserting inserting, PlainContext other) => Storage.Insert(new Item(
-        inserting.Id + other.Items.Count()));
 }
 
 public static class OfOtherStore
@@ -113,12 +65,6 @@ public sealed partial class WarningShop(string setup, params Type[] handlers) : 
         options.UseCcrTransactions("orders");
         switch (setup)
         {
-            case "auto":
-                options.Policies.AutoApplyTransactions();
-                break;
-            case "policy":
-                options.Policies.Add<LatePolicy>();
-                break;
             case "tenants":
                 store.RegisterStaticTenants(tenants => tenants.Register("first", $"{Orders};Database=stock"));
                 break;
@@ -129,6 +75,6 @@ public sealed partial class WarningShop(string setup, params Type[] handlers) : 
         }
     });
 
-    [GeneratedRegex(@"The handler (\S+) (?:gets no Ccr transaction, because of|uses) (.*?)\.(?: |$)")]
+    [GeneratedRegex(@"The handler (\S+) uses (.*?)\.(?: |$)")]
     private static partial Regex Warning();
 }

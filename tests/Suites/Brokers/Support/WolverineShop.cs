@@ -104,7 +104,6 @@ public sealed class WolverineShop : Shop
             options.ApplicationAssembly = typeof(WolverineShop).Assembly;
             options.PersistMessagesWithPostgresql(Orders, "wolverine");
             options.UseCcrTransactions("orders");
-            options.Policies.UseDurableLocalQueues();
             options.LocalQueueFor<Noted>().BufferedInMemory();
             options.Durability.Mode = DurabilityMode.Solo;
         });
