@@ -40,7 +40,7 @@ internal sealed class OutsideEffect(BranchContext? branch = null)
     }
 
     /// <summary>Call it before a request or a message is sent.</summary>
-    /// <exception cref="TransactionAbortedException">The caller may already be retrying without this effect.</exception>
+    /// <exception cref="TransactionAbortedException">The caller has rolled back, and may retry.</exception>
     public void NoteRequest(string text)
     {
         if (!IsAccepted && Text is null)

@@ -28,8 +28,8 @@ internal sealed class RiskList
 
     /// <summary>The error for the first entry that has no valid form. Null if there is none.</summary>
     public string? Complaint => _entries.FirstOrDefault(entry => !IsValid(entry)) is { } unknown
-        ? $"{Setting} has the unknown entry '{Printable.Of(unknown)}': write {Standby}NAME, {Database}NAME, "
-            + $"{Unrecovered} or {Etcd}."
+        ? $"{Setting} has the unknown entry '{Printable.Of(unknown)}': write {Unrecovered}, {Standby}NAME, "
+            + $"{Database}NAME or {Etcd}."
         : null;
 
     /// <summary>Reads entries that commas separate. <see cref="Complaint"/> says whether they are valid.</summary>

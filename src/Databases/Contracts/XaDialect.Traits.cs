@@ -16,6 +16,9 @@ public abstract partial class XaDialect
     /// <summary>True if the server sends nothing unasked, except before it closes the session.</summary>
     internal virtual bool IsSilentWhileIdle => false;
 
+    /// <summary>Returns a row if a function may write, whose name in lower case is the parameter "name".</summary>
+    internal virtual string? WritingFunctionQuery => null;
+
     /// <summary>True if only a notice shows that a commit has not reached the standbys.</summary>
     internal virtual bool NeedsNotices => false;
 

@@ -109,7 +109,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
         scopes = scopes.Time == new CcrTransactionsOptions().Time ? scopes with { Time = Time } : scopes;
         Transactions = Keep(new CcrTransactions(
             Client, setup.Databases.Values, scopes with { LoggerFactory = scopes.LoggerFactory ?? setup.Loggers }));
-        Transactions.Tenants = setup.Tenants;
+        Transactions.FindTenant = name => setup.Tenants?.FindOnServer(name);
         Keep(new KnownAddresses(setup.Services.Find, setup.Code.RepeatableHosts));
         Questions = Keep(new ManagerQueries(() => Layout.ManagerSocket, Time));
         await Task.WhenAll(setup.Registered.Zip(reached, (one, app) => CheckRecoveryAsync(one.Name, app, cancellation)))

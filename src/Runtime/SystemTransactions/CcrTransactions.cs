@@ -72,7 +72,8 @@ public sealed class CcrTransactions : IAsyncDisposable
 
     internal StockScopes StockScopes { get; }
 
-    internal TenantPools? Tenants { get; set; }
+    /// <summary>Finds a tenant by the name of its database on the server.</summary>
+    internal Func<string, XaDatabase?>? FindTenant { get; set; }
 
     /// <summary>True if a test has declared that drivers may commit in two phases without Ccr.</summary>
     internal bool AcceptsUnrecovered => Databases.Any(static one => one.Risks.HasCommitsWithoutRecovery);

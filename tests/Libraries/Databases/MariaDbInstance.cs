@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Transactions;
 using Ccr.Demo;
 using MySqlConnector;
 
@@ -59,6 +60,7 @@ public sealed class MariaDbInstance : IAsyncDisposable
     /// <summary>Executes statements on a connection of its own.</summary>
     public async Task ExecuteAsync(string sql, string database = "test")
     {
+        using TransactionScope outside = Suppress();
         await using MySqlConnection connection = new(ConnectionString(database));
         await connection.OpenAsync(CancellationToken.None);
         await using MySqlCommand command = new() { Connection = connection, CommandText = sql };
@@ -68,6 +70,7 @@ public sealed class MariaDbInstance : IAsyncDisposable
     /// <summary>The first column of the first row, as text; "" for none.</summary>
     public async Task<string> ScalarAsync(string sql, string database = "test")
     {
+        using TransactionScope outside = Suppress();
         await using MySqlConnection connection = new(ConnectionString(database));
         await connection.OpenAsync(CancellationToken.None);
         await using MySqlCommand command = new() { Connection = connection, CommandText = sql };
@@ -179,4 +182,8 @@ public sealed class MariaDbInstance : IAsyncDisposable
             return false; // not yet
         }
     }
+
+    /// <summary>Declares a write in a transaction's work. Without a pool, Ccr cannot see AutoEnlist=false.</summary>
+    private static TransactionScope Suppress() =>
+        new(TransactionScopeOption.Suppress, TransactionScopeAsyncFlowOption.Enabled);
 }

@@ -38,13 +38,15 @@ public abstract partial class GatewayTests
     [Fact]
     public async Task A_429_after_work_is_not_executed_again()
     {
-        _endpoint = async http =>
+        int runs = 0;
+        _endpoint = http =>
         {
-            await AddOnlyAsync();
+            runs += CcrAmbient.Branch is null ? 0 : 1; // it has used the transaction
             http.Response.StatusCode = 429;
+            return Task.CompletedTask;
         };
-        Assert.Equal(429, (await PostAsync()).Status);
-        await CommitsAsync(1);
+        Assert.Equal((429, 1), ((await PostAsync()).Status, runs));
+        await CommitsAsync(0);
     }
 
     [Fact]

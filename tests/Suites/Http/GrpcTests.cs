@@ -83,12 +83,12 @@ public sealed partial class GrpcTests(World world) : IAsyncLifetime
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task After_an_answer_that_says_no_the_caller_decides(MethodType kind)
+    public async Task A_status_that_says_no_after_a_write_outside_RunAsync_rolls_back(MethodType kind)
     {
         AfterAdding(call => call.Status = new Status(StatusCode.NotFound, "no such goods"));
         RpcException told = await Assert.ThrowsAsync<RpcException>(() => CallAsync(kind));
         Assert.Equal((StatusCode.NotFound, "no such goods"), (told.StatusCode, told.Status.Detail));
-        await CommitsAsync(stock: 1);
+        await RollsBackAsync("has written outside RunAsync");
     }
 
     [Theory]

@@ -217,7 +217,7 @@ public sealed class PropagationTests(Servers servers, ITestOutputHelper output) 
         CcrException told = await Assert.ThrowsAnyAsync<CcrException>(() => OrderAsync(-1, completes: true));
         await OrderAsync(2, completes: true);
 
-        Assert.Contains("was not completed", told.Message);
+        Assert.Contains("was not completed", $"{told}");
         await AssertEndedAsync(2, isThere: true, bills);
         await AssertEndedAsync(1, isThere: false, bills);
         await AssertEndedAsync(-1, isThere: false, bills);
@@ -325,7 +325,7 @@ public sealed class PropagationTests(Servers servers, ITestOutputHelper output) 
                 _notified.Enqueue((row, await count.ExecuteScalarAsync()));
             });
         });
-        app.MapPost("/api/lent/{row}", async (int row, CcrRuntime ccr) =>
+        app.MapPost("/api/lent/{row}", (int row, CcrRuntime ccr) => ccr.RunAsync(async _ =>
         {
             using TransactionScope scope = Scope();
             await using NpgsqlConnection lent = ccr.OpenNpgsql("bills");
@@ -335,7 +335,7 @@ public sealed class PropagationTests(Servers servers, ITestOutputHelper output) 
             {
                 scope.Complete();
             }
-        });
+        }));
         app.MapGet("/{any}/who", (HttpRequest request) => CcrAmbient.Branch is not null ? "joined"
             : request.Headers.ContainsKey(RequestContext.Header) ? "ignored" : "nothing");
         await app.StartAsync();

@@ -11,24 +11,16 @@ internal static class OwnFunctions
 {
     private const int KeptMs = 60_000, KeptMax = 10_000;
 
-    private const string PostgreSql =
-        "SELECT 1 FROM pg_catalog.pg_proc WHERE lower(proname) = @name AND provolatile = 'v' AND (pronamespace <> "
-        + "'pg_catalog'::regnamespace OR proname ~ '^(pg_notify|setval|lowrite|lo_(creat|from|import|put|trunc|unlink))')";
-
-    private const string MySql =
-        "SELECT 1 FROM information_schema.routines WHERE lower(routine_name) = @name AND routine_type = 'FUNCTION' "
-        + "AND sql_data_access NOT IN ('NO SQL', 'READS SQL DATA')";
-
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     private static readonly ConditionalWeakTable<XaDatabase, ConcurrentDictionary<string, (bool, long)>> Known = [];
 
     /// <summary>True also if the catalog cannot be read.</summary>
-    /// <param name="database">The functions of other engines than PostgreSQL, MariaDB and MySQL cannot write.</param>
+    /// <param name="database">The database.</param>
     /// <param name="names">In lower case, and without schemas.</param>
     public static async ValueTask<bool> MayWriteAsync(XaDatabase database, IEnumerable<string> names)
     {
-        foreach (string name in database.TwoPhase is null ? [] : names)
+        foreach (string name in database.TwoPhase?.WritingFunctionQuery is null ? [] : names)
         {
             ConcurrentDictionary<string, (bool MayWrite, long AtMs)> known = Known.GetOrCreateValue(database);
             if (!known.TryGetValue(name, out var function) || database.Time.NowMs() - function.AtMs > KeptMs)
@@ -65,7 +57,7 @@ internal static class OwnFunctions
                 ? database.Pool.Driver.OpenUnpooledAsync(enough.Token)
                 : database.Pool.Driver.OpenAsync(enough.Token);
             return await opening.UseAsync(connection => Sql.RowsAsync(
-                connection, database.TwoPhase is PostgreSqlDialect ? PostgreSql : MySql, static _ => true, enough.Token,
+                connection, database.TwoPhase!.WritingFunctionQuery!, static _ => true, enough.Token,
                 new Parameter("name", name))).ConfigureAwait(false) is [_, ..];
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e) || e is OperationCanceledException)

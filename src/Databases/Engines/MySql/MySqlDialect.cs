@@ -33,6 +33,11 @@ public sealed partial class MySqlDialect : XaDialect, ISessionDialect, IGuardedD
     /// <inheritdoc/>
     public override string Product => "MySQL or MariaDB";
 
+    internal override string WritingFunctionQuery => """
+        SELECT 1 FROM information_schema.routines WHERE lower(routine_name) = @name AND routine_type = 'FUNCTION'
+            AND sql_data_access NOT IN ('NO SQL', 'READS SQL DATA')
+        """;
+
     char ISessionDialect.Quote => '`';
 
     /// <inheritdoc/>

@@ -33,6 +33,12 @@ public sealed partial class PostgreSqlDialect : XaDialect, ISessionDialect
 
     internal override bool NeedsNotices => true;
 
+    internal override string WritingFunctionQuery => """
+        SELECT 1 FROM pg_catalog.pg_proc WHERE lower(proname) = @name AND provolatile = 'v'
+            AND (pronamespace <> 'pg_catalog'::regnamespace
+                OR proname ~ '^(pg_notify|setval|lowrite|lo_(creat|from|import|put|trunc|unlink))')
+        """;
+
     internal override bool HasAmbiguousReadOnlyError => true;
 
     /// <inheritdoc/>

@@ -80,15 +80,7 @@ public sealed class CcrActionHandler(string server) : DelegatingHandler
                     + $"missing ({attempts.RedirectAdvice ?? GatewayAdvice})", isOverload);
             }
 
-            if (response.StatusCode >= HttpStatusCode.InternalServerError)
-            {
-                underWay.Failed($"the status {(int)response.StatusCode}");
-            }
-            else if (response.StatusCode < HttpStatusCode.BadRequest)
-            {
-                underWay.Accepted();
-            }
-
+            NoteStatus(underWay, response.StatusCode);
             underWay.Answered();
             if (response.StatusCode != HttpStatusCode.SwitchingProtocols && request.Method != HttpMethod.Connect)
             {
@@ -125,6 +117,18 @@ public sealed class CcrActionHandler(string server) : DelegatingHandler
         }
 
         return base.Send(request, cancellationToken);
+    }
+
+    private static void NoteStatus(ServiceRequest request, HttpStatusCode status)
+    {
+        if (status >= HttpStatusCode.InternalServerError)
+        {
+            request.Failed($"the status {(int)status}");
+        }
+        else if (status < HttpStatusCode.BadRequest)
+        {
+            request.Accepted();
+        }
     }
 
     private ValueTask CheckOutsideAsync(HttpRequestMessage request) =>

@@ -26,7 +26,7 @@ internal sealed class AmbientScopes : IScopeActions
 
     /// <summary>The tenants whose databases have this name on their servers.</summary>
     public static IEnumerable<XaDatabase> TenantsNamed(string name) =>
-        Volatile.Read(ref s_live).Select(one => one.Tenants?.FindOnServer(name)).OfType<XaDatabase>();
+        Volatile.Read(ref s_live).Select(one => one.FindTenant?.Invoke(name)).OfType<XaDatabase>();
 
     public static void Add(CcrTransactions transactions)
     {

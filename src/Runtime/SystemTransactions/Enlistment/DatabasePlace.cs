@@ -17,7 +17,7 @@ internal sealed record DatabasePlace(string[] Hosts, int? Port, string? Database
         database,
         static one => Of(DriverSettings.Of(one.Source)) with
         {
-            IsOfNpgsql = one.TwoPhase is PostgreSqlDialect || one.Source is Npgsql.NpgsqlDataSource,
+            IsOfNpgsql = one.Engine.Product == UsualDriver.Npgsql.Product || one.Source is Npgsql.NpgsqlDataSource,
         });
 
     public static DatabasePlace Of(DriverSettings settings) => new(

@@ -20,7 +20,7 @@ internal readonly record struct DriverCommand(Activity Span, object? InitialTags
     public string? Text => TextOf("db.query.text") ?? TextOf("db.stored_procedure.name");
 
     /// <summary>The number of the session on its server. It is 0 if the span does not show it.</summary>
-    public int Backend => NumberOf("db.npgsql.connection_id") ?? NumberOf("db.connection_id") ?? 0;
+    public int Backend => NumberOf(BackendTag) ?? 0;
 
     /// <summary>The database's name on its server. Null for a session of MySQL that has none.</summary>
     public string? Database => TextOf("db.namespace");
@@ -32,8 +32,8 @@ internal readonly record struct DriverCommand(Activity Span, object? InitialTags
     public bool HasFailed => Span.Status == ActivityStatusCode.Error;
 
     /// <summary>
-    /// True if the connection is known not to enlist. Npgsql shows the connection string of a source that has no name.
-    /// MySqlConnector shows neither.
+    /// True if a connection that has not enlisted is known to opt out. Npgsql shows the connection string of a source
+    /// that has no name. MySqlConnector shows neither.
     /// </summary>
     public bool OptsOut => !IsOfNpgsql ? DriverPools.MySqlEnlists(InitialTags) == false
         : Source.Contains('=', StringComparison.Ordinal) ? StockScopes.TurnsEnlistingOff(Source)
@@ -53,9 +53,12 @@ internal readonly record struct DriverCommand(Activity Span, object? InitialTags
     public string[] Functions => [.. Scripts.SelectMany(SqlFunctions.UnknownIn).Distinct()];
 
     /// <summary>The error for a driver whose spans lack a tag that Ccr needs. Null if this one has them.</summary>
-    public string? Problem => Backend != 0 && Host is not null && (!IsOfNpgsql || (Database, Source) is ({ }, [_, ..]))
-        ? null
-        : ErrorMessages.DriverUnseen($"{Span.Source.Name} {Span.Source.Version}");
+    public string? Problem =>
+        TextOf(BackendTag) is null || Host is null || (IsOfNpgsql && (Database is null || Source is ""))
+            ? ErrorMessages.DriverUnseen($"{Span.Source.Name} {Span.Source.Version}")
+            : null;
+
+    private string BackendTag => IsOfNpgsql ? "db.npgsql.connection_id" : "db.connection_id";
 
     private string Source => TextOf("db.npgsql.data_source") ?? "";
 

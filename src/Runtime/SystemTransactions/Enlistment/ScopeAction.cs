@@ -104,9 +104,8 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
     }
 
     /// <summary>Returns why the transaction must not commit, if it has written only a part of its changes.</summary>
-    public async ValueTask<Refusal?> FindUnsavedAsync() => UnitOfWork.FindUnsaved(_status) is { } unsaved
-        && (Assisted is not null || await Action.Context.HasWrittenAsync().ConfigureAwait(false)
-            || (!Action.IsOfScope && await EnlistedReaders.FindWriterAsync(Transaction).ConfigureAwait(false) is not null))
+    public async ValueTask<Refusal?> FindUnsavedAsync() =>
+        UnitOfWork.FindUnsaved(_status) is { } unsaved && await HasWrittenAsync().ConfigureAwait(false)
             ? unsaved
             : null;
 
@@ -218,6 +217,11 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
             Commit();
         }
     }
+
+    /// <summary>The drivers of a scope have already prepared, so only those of RunAsync can be asked.</summary>
+    private async ValueTask<bool> HasWrittenAsync() =>
+        Assisted is not null || await Action.Context.HasWrittenAsync().ConfigureAwait(false)
+        || (!Action.IsOfScope && await EnlistedReaders.FindWriterAsync(Transaction).ConfigureAwait(false) is not null);
 
     private void Commit()
     {

@@ -377,8 +377,8 @@ internal sealed class TransactionRun(
                 throw new TransactionAbortedException(unsaved.Text);
             }
         }
-        catch (OperationCanceledException) when (rolledBack.IsCancellationRequested
-            && !cancellation.IsCancellationRequested)
+        catch (Exception e) when (rolledBack.IsCancellationRequested && !cancellation.IsCancellationRequested
+            && (e is OperationCanceledException || $"{ServiceNames.GrpcStatusCode.ValueOf(e)}" == "Cancelled"))
         {
             throw AbruptEnd.WhyAborted(transaction) is { } cause
                 ? new TransactionAbortedException(ErrorMessages.Over, cause)

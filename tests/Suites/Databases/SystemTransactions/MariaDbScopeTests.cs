@@ -215,6 +215,7 @@ public sealed class MariaDbScopeTests(MixedFixture fixture) : IClassFixture<Mixe
     /// <summary>Takes b, then waits for a; it has changed more rows, so that InnoDB lets it live.</summary>
     private async Task OtherAsync(int a, int b)
     {
+        using IDisposable outside = Client.CcrAmbient.EnterNothing();
         await using MySqlConnection connection = new(fixture.Stock.ConnectionString());
         await connection.OpenAsync(CancellationToken.None);
         await connection.RunAsync("SET innodb_lock_wait_timeout = 20");

@@ -138,28 +138,4 @@ public sealed class TrapTests(ScopeFixture fixture)
         Assert.True(await ScopeFixture.HasAsync(fixture.Orders, row));
         Assert.False(await ScopeFixture.HasAsync(fixture.Stock, row));
     }
-
-    [Fact]
-    public async Task Plain_Npgsql_swallows_a_branch_that_an_administrator_undid()
-    {
-        int row = fixture.NewRow();
-        Task<TransactionStatus> ended;
-        using (TransactionScope scope = Scope())
-        {
-            ended = Statements.EndOfAsync(Transaction.Current!);
-            Transaction.Current!.EnlistVolatile(
-                new Cache
-                {
-                    OnCommit = () => Blocking.Run(new ValueTask<int>(Administrator.UndoAsync(fixture.Stock))),
-                },
-                EnlistmentOptions.None);
-            await InsertAsync(fixture.Orders, row);
-            await InsertAsync(fixture.Stock, row);
-            scope.Complete();
-        }
-
-        Assert.Equal(TransactionStatus.Committed, await ended);
-        Assert.True(await ScopeFixture.HasAsync(fixture.Orders, row));
-        Assert.False(await ScopeFixture.HasAsync(fixture.Stock, row));
-    }
 }

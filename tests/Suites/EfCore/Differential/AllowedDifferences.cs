@@ -30,7 +30,7 @@ internal static class AllowedDifferences
 
     [Scenario("orders(sales=) other(sales=1) stock(sales=1)")]
     [Differs("TransactionAbortedException orders(sales=) other(sales=) stock(sales=)", "reference/CONNECTIONS.md",
-        "also uses Ccr's connections is rolled back")]
+        "may write only if it is alone")]
     public static async Task A_scope_with_a_database_that_Ccr_does_not_know(Shop shop)
     {
         shop.Names = ["orders", "stock"];

@@ -69,6 +69,7 @@ internal static class Tools
     {
         await shop.CreateAsync("first");
         await shop.CreateAsync("second");
+        shop.Builder.Configuration["Ccr:AcceptedRisks"] = "commits-without-recovery";
         await shop.StartAsync();
         await shop.TransactAsync(async () =>
         {

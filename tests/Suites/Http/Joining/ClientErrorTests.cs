@@ -25,20 +25,20 @@ public sealed class ClientErrorTests(World world, ITestOutputHelper output) : Jo
         {
             foreach (string way in (string[])["OpenAsync", "UseCcr", "the outbox", "a service"])
             {
-                Assert.Contains("outside RunAsync", (await DeclineAsync(call, () => Ways.All[way](1)))?.Message);
+                Assert.Contains("outside RunAsync", (await DeclineAsync(call, () => Ways.All[way](0)))?.Message);
             }
 
-            Assert.NotNull(await DeclineAsync(call, () => ExecuteAsync("SELECT sell(1)")));
+            Assert.NotNull(await DeclineAsync(call, () => ExecuteAsync("SELECT sell(0)")));
             int row = NewRow();
             Assert.Null(await DeclineAsync(call, async () =>
             {
                 await ExecuteAsync("SELECT cos(0), count(*) FROM t");
                 await Ways.All["RunAsync"](row);
                 await using DbTransaction own = await (await Ccr.OpenAsync("own")).BeginTransactionAsync();
-                await InsertAsync(Ccr, 1);
+                await InsertAsync(Ccr, 0);
                 await own.RollbackAsync();
             }));
-            Assert.Equal((1, 0), (await CountAsync(Middle, row), await CountAsync(Middle, 1)));
+            Assert.Equal((1, 0), (await CountAsync(Middle, row), await CountAsync(Middle, 0)));
         }
 
         async Task ExecuteAsync(string sql) => await (await Ccr.OpenAsync("own")).ExecuteAsync(sql);

@@ -185,7 +185,7 @@ public sealed class EscapedWriteTests(Servers servers, ITestOutputHelper output)
         _go.SetResult();
 
         Assert.Equal(writes, await Record.ExceptionAsync(() => late!) is null);
-        Assert.Equal((writes, writes ? 1 : 0), (await orders.HasAsync(1), Seen.Lines("did not commit").Length));
+        Assert.Equal((writes, 0), (await orders.HasAsync(1), Seen.Lines("did not commit").Length));
 
         Task<Task> Start() => Task.FromResult(late = AfterGoAsync(() => WriteAsync(ccr)));
     }

@@ -85,7 +85,11 @@ public sealed class IncompleteRollbackTests(Servers servers, ITestOutputHelper o
         await FailsOnceAsync(ccr, async stock =>
         {
             await ExecuteAsync(stock, "INSERT INTO keeping VALUES (1); DELETE FROM locks WHERE id = 1");
-            waiting = ExecuteAsync(winner, "DELETE FROM locks WHERE id = 1");
+            using (CcrAmbient.EnterNothing())
+            {
+                waiting = ExecuteAsync(winner, "DELETE FROM locks WHERE id = 1");
+            }
+
             Task victim = ExecuteAsync(stock, "DELETE FROM locks WHERE id = 2");
             await (goesOn ? Record.ExceptionAsync(() => victim).AsTask() : victim);
         });

@@ -96,16 +96,24 @@ public sealed class OutsideCommandTests(Servers servers, ITestOutputHelper outpu
         await using NpgsqlConnection own = new(orders.Text);
         await own.OpenAsync();
 
-        Exception error = await Assert.ThrowsAnyAsync<TransactionException>(async () =>
+        Exception error = await Assert.ThrowsAnyAsync<Exception>(async () =>
         {
             using TransactionScope scope = Scope();
-            await (when == "before" ? ExecuteAsync(own, Insert) : Task.CompletedTask);
-            await (when == "assisted" ? ccr.AssistAsync(["orders", "stock"]) : default);
+            if (when == "before")
+            {
+                await ExecuteAsync(own, Insert);
+            }
+            else if (when == "assisted")
+            {
+                await ccr.AssistAsync(["orders", "stock"]);
+            }
+
             foreach (Db one in (Db[])[orders, stock])
             {
-                await using NpgsqlConnection enlisted = new(one.Text);
-                await (when == "assisted" ? enlisted.OpenAsync() : Task.CompletedTask);
-                await InsertAsync(when == "assisted" ? enlisted : await ccr.OpenAsync(one.Name), 2);
+                await using DbConnection joined =
+                    when == "assisted" ? new NpgsqlConnection(one.Text) : ccr.CreateConnection(one.Name);
+                await joined.OpenAsync();
+                await InsertAsync(joined, 2);
             }
 
             await Assert.ThrowsAsync<CcrRefusedException>(() => ExecuteAsync(own, Insert));

@@ -34,7 +34,7 @@ public sealed class QuotedSqlTests(Servers servers, ITestOutputHelper output) : 
         }));
 
         Assert.Equal(rows == 0 ? null : RefusalCode.EffectOutside, ((CcrRefusedException?)error)?.Refusal.Code);
-        Assert.Equal((2 - rows, $"{rows}"), (attempts, await orders.AskAsync("SELECT count(*) FROM notes")));
+        Assert.Equal((2 - (2 * rows), $"{rows}"), (attempts, await orders.AskAsync("SELECT count(*) FROM notes")));
     }
 
     [Fact]

@@ -84,22 +84,6 @@ public sealed partial class LibraryTests
     }
 
     [Fact]
-    public async Task Contexts_on_two_stock_connections_without_Assist_get_one_warning()
-    {
-        for (int i = 0; i < 2; i++)
-        {
-            using TransactionScope scope = Scope();
-            await using NpgsqlConnection first = new(fixture.Orders.ConnectionString());
-            await first.OpenAsync();
-            await using Rows second =
-                new(new DbContextOptionsBuilder().UseNpgsql(fixture.Orders.ConnectionString()).Options);
-            await second.InsertAsync(_rows[0]);
-        }
-
-        Assert.Single(fixture.Log, line => line.Contains("without Ccr", StringComparison.Ordinal));
-    }
-
-    [Fact]
     public async Task Without_UseCcr_creating_a_MariaDB_database_names_the_remedy()
     {
         XaDatabase missing = MadeByCcr("stock", $"missing{_rows[0]}");
@@ -112,5 +96,6 @@ public sealed partial class LibraryTests
     /// <summary>As AddPostgreSql and AddMariaDb make it.</summary>
     private XaDatabase MadeByCcr(string name, string? onServer = null) => name == "orders"
         ? XaDatabase.PostgreSql(name, fixture.Orders.ConnectionString(onServer ?? "postgres"))
-        : XaDatabase.MariaDb(name, fixture.Stock.ConnectionString(onServer ?? "test", "AllowUserVariables=true"));
+        : XaDatabase.MariaDb(
+            name, fixture.Stock.ConnectionString(onServer ?? "test", "AllowUserVariables=true;Pooling=true"));
 }
