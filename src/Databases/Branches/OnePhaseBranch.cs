@@ -190,7 +190,12 @@ internal sealed class OnePhaseBranch(XaBranch branch, OutcomeTable table) : Bran
         try
         {
             using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
-            await Session!.WriteDecisionAsync(table.DecisionOf(action, Decider!.Number), CancellationToken.None)
+            if (Session!.WhyNoDecision() is { } obstacle)
+            {
+                return Of(new Refusal(RefusalCode.WrongState, obstacle));
+            }
+
+            await Session.WriteDecisionAsync(table.DecisionOf(action, Decider!.Number), CancellationToken.None)
                 .ConfigureAwait(false);
             return null;
         }

@@ -93,6 +93,9 @@ internal class LocalSession(DecisionDialect dialect, DbConnection connection, Db
     {
     }
 
+    /// <summary>Why a decision row would not cover all work of the transaction, or null.</summary>
+    public virtual string? WhyNoDecision() => null;
+
     /// <summary>Inserts the decision row. After an exception the transaction is rolled back.</summary>
     public virtual async ValueTask WriteDecisionAsync(string insert, CancellationToken cancel) =>
         await ExecuteAsync(insert, blocks: false, cancel).ConfigureAwait(false);

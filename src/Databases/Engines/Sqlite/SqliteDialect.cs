@@ -49,17 +49,22 @@ internal sealed class SqliteDialect : DecisionDialect, ISessionDialect
         // EXTRA equals FULL in WAL mode. With a rollback journal, FULL does not flush the journal's deletion.
         await driver.ExecuteAsync(connection, "PRAGMA synchronous = EXTRA", cancellation).ConfigureAwait(false);
 
+        // BEGIN IMMEDIATE would lock attached files too, and they would then count as written. The pragma locks only
+        // the main file.
+        bool hasAttached = SqliteDriver.AttachedFilesOf(connection, transaction: null) is [_, ..];
+
         // The driver's transaction object is made first, and then stands for the one that has the lock.
         DbTransaction transaction = driver.Begin(connection);
-        driver.TryExecute(connection, "COMMIT");
+        driver.TryExecute(connection, hasAttached ? "" : "COMMIT");
         try
         {
-            await driver.ExecuteAsync(connection, "BEGIN IMMEDIATE", cancellation).ConfigureAwait(false);
+            string locking = hasAttached ? "PRAGMA main.incremental_vacuum(1)" : "BEGIN IMMEDIATE";
+            await driver.ExecuteAsync(connection, locking, cancellation).ConfigureAwait(false);
             return transaction;
         }
         catch
         {
-            driver.TryExecute(connection, "BEGIN");
+            driver.TryExecute(connection, driver.IsInTransaction(driver.HandleOf(connection)) ? "" : "BEGIN");
             await transaction.DisposeAsync().ConfigureAwait(false);
             throw;
         }

@@ -57,6 +57,28 @@ internal sealed class SqliteDriver
     /// <summary>True only if SQLite itself says that the connection has its file's write lock.</summary>
     public bool HoldsWriteLock(object? handle) => handle is SafeHandle open && _writeLock.Value?.IsHeldBy(open) == true;
 
+    /// <summary>False only if SQLite itself says that the transaction has not written to this schema.</summary>
+    public bool MayHaveWritten(object? handle, string schema) =>
+        handle is not SafeHandle open || _writeLock.Value?.IsHeldFor(open, schema) != false;
+
+    /// <summary>The names of the attached schemas that have a file. A pooled connection keeps them.</summary>
+    public static List<string> AttachedFilesOf(DbConnection connection, DbTransaction? transaction)
+    {
+        using DbCommand command = Sql.CommandOf(connection, "PRAGMA database_list");
+        command.Transaction = transaction;
+        using DbDataReader rows = command.ExecuteReader();
+        List<string> schemas = [];
+        while (rows.Read())
+        {
+            if (rows.Number(0) > 1 && rows.Text(2).Length > 0) // 0 is main, and 1 is temp
+            {
+                schemas.Add(rows.GetString(1));
+            }
+        }
+
+        return schemas;
+    }
+
     /// <summary>Executes the SQL. False if another connection's lock is in the way.</summary>
     public bool TryExecute(DbConnection connection, string sql, bool throwsIfBusy = false)
     {

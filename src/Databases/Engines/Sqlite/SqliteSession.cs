@@ -59,6 +59,14 @@ internal sealed class SqliteSession(
     /// <summary>Unlike sqlite3_interrupt, the flag also stops a statement that is only about to start.</summary>
     public override void Interrupt() => _isInterrupted = true;
 
+    /// <summary>SQLite may commit the main file, and then fail on an attached one.</summary>
+    public override string? WhyNoDecision() =>
+        SqliteDriver.AttachedFilesOf(Connection, Transaction).Find(one => _driver.MayHaveWritten(_handle, one))
+            is { } schema
+            ? $"The transaction has written to the attached file '{schema}' and to another database, and the decision "
+                + "covers only the main file. Move that table to the main file, or write it in its own transaction."
+            : null;
+
     public override Task CommitAsync()
     {
         _mayCommit = true;

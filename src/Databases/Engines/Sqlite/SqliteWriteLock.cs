@@ -40,25 +40,34 @@ internal sealed class SqliteWriteLock(nint transactionState, nint fileControl, n
     /// False also if the locked file was replaced. SQLite takes the connection's mutex, so this waits for a statement
     /// that is running on another thread.
     /// </summary>
-    public bool IsHeldBy(SafeHandle connection)
+    public bool IsHeldBy(SafeHandle connection) => Ask(connection, handle =>
+    {
+        if (_state(handle, Main) != Writing)
+        {
+            return false;
+        }
+
+        int hasMoved = 0;
+        _control(handle, Main, HasMoved, ref hasMoved); // Windows leaves the 0: an open file cannot move there
+        return hasMoved == 0;
+    }) == true;
+
+    /// <summary>True if the transaction has the write lock of this schema. Null if SQLite cannot be asked.</summary>
+    public bool? IsHeldFor(SafeHandle connection, string schema) =>
+        Ask(connection, handle => _state(handle, schema) == Writing);
+
+    private bool? Ask(SafeHandle connection, Func<nint, bool> question)
     {
         bool isKept = false;
         try
         {
             connection.DangerousAddRef(ref isKept);
             nint handle = connection.DangerousGetHandle();
-            if (!IsOwn(handle) || _state(handle, Main) != Writing)
-            {
-                return false;
-            }
-
-            int hasMoved = 0;
-            _control(handle, Main, HasMoved, ref hasMoved); // Windows leaves the 0: an open file cannot move there
-            return hasMoved == 0;
+            return IsOwn(handle) ? question(handle) : null;
         }
         catch (ObjectDisposedException)
         {
-            return false;
+            return null;
         }
         finally
         {
