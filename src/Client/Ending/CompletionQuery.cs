@@ -75,7 +75,7 @@ internal static class CompletionQuery
             : null;
     }
 
-    private static async Task<Actions> ActionsAsync(
+    public static async Task<Actions> ActionsAsync(
         CcrClient client, AtomicActionId action, CancellationToken cancellation) =>
         await client.Questions.AskAsync<Actions, AskActions>(
             reference => new(reference, action, Held: false, 1), cancellation).ConfigureAwait(false);

@@ -73,7 +73,8 @@ internal sealed class EndAlone(AtomicAction action, EnlistedPhases phases)
     {
         if (!action.AtManager.IsUnknown || (action.State.RollbackOnly ?? action.AtManager.WhyLost) is not null
             || action.Enlisted.All is not [IBlockingBranch { IsReadOnly: false } only]
-            || only is ISessionBranch { IsLent: true } || action.Enlisted.EndedByApplication is not null || !CanClose())
+            || only is ISessionBranch { MustBeTakenBack: true } || action.Enlisted.EndedByApplication is not null
+            || !CanClose())
         {
             return null;
         }

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Ccr.Client.Ending;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Client;
@@ -83,6 +84,7 @@ internal sealed class EndByDatabase(AtomicAction action, EnlistedPhases phases, 
     /// <summary>The database has refused, or its answer was lost and could be had later, or not at all.</summary>
     private async Task<CcrOutcome> WithoutCommitAsync(IDecidingBranch decider, AloneEnd end)
     {
+        await LockOrder.ReleaseAsync(decider, [], action.Client).ConfigureAwait(false);
         Refusal why = end.Why ?? EndAlone.RolledBackBy(decider);
         if (end is { Committed: false, IsPresumed: false })
         {

@@ -24,6 +24,7 @@ internal sealed class EndByManager(AtomicAction action, EnlistedPhases phases)
                 : await phases.ConfirmAsync(outcome, answer, cancellation).ConfigureAwait(false);
         }
 
+        action.AtManager.AcceptsVisible &= !action.Enlisted.HasLocks; // the locks wait for the services' confirmations
         CcrOutcome decided = await DecideAsync(CloseAnswer.Decided, cancellation).ConfigureAwait(false);
         if (answer == CloseAnswer.Decided && decided.IsCommitted)
         {

@@ -28,7 +28,7 @@ internal sealed class EnlistedPhases(AtomicAction action)
         }
 
         IReadOnlyList<Damage> damages = decided.IsCommitted
-            ? await action.Enlisted.CommitAsync().ConfigureAwait(false)
+            ? await action.Enlisted.CommitAsync(action).ConfigureAwait(false)
             : await action.Enlisted.RollbackAsync().ConfigureAwait(false);
         return damages.Count == 0 ? decided : decided.With(damages);
     }

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Ccr.Client.Ending;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -20,6 +21,9 @@ internal sealed class EnlistedBranches(EnlistedReport report)
 
     /// <summary>True when a branch is prepared, as its database said.</summary>
     public bool HasReady => _ready.Count > 0;
+
+    /// <summary>True if one of them has an advisory lock.</summary>
+    public bool HasLocks => _branches.Exists(LockOrder.HasLocks);
 
     /// <summary>The names of their databases.</summary>
     public string Databases => _branches switch
@@ -116,8 +120,8 @@ internal sealed class EnlistedBranches(EnlistedReport report)
     {
         for (int i = 0; i < _branches.Count; i++)
         {
-            if (_branches[i] is ISessionBranch { IsLent: true } lent
-                && await lent.TakeBackAsync(cancellation).ConfigureAwait(false) is { } why)
+            if (_branches[i] is ISessionBranch { MustBeTakenBack: true } session
+                && await session.TakeBackAsync(cancellation).ConfigureAwait(false) is { } why)
             {
                 return why;
             }
@@ -195,10 +199,14 @@ internal sealed class EnlistedBranches(EnlistedReport report)
     public void TellPrepared() => report.TellPrepared(_ready);
 
     /// <summary>Commits what is prepared, side by side; returns what could not be done as decided.</summary>
-    public ValueTask<IReadOnlyList<Damage>> CommitAsync() => EndAsync(DoneOutcome.Committed);
+    public ValueTask<IReadOnlyList<Damage>> CommitAsync(AtomicAction action) =>
+        HasLocks || Aside is ISessionBranch { LockedAt: not null }
+            ? CommitWithLocksAsync(action)
+            : EndAsync(DoneOutcome.Committed, StartEnds(commits: true));
 
     /// <summary>Undoes all, side by side.</summary>
-    public ValueTask<IReadOnlyList<Damage>> RollbackAsync() => EndAsync(DoneOutcome.RolledBack);
+    public ValueTask<IReadOnlyList<Damage>> RollbackAsync() =>
+        EndAsync(DoneOutcome.RolledBack, StartEnds(commits: false));
 
     /// <summary>
     /// Rolls back for want of a decision. Null: somebody else had ended all of them before, as it was decided.
@@ -237,10 +245,23 @@ internal sealed class EnlistedBranches(EnlistedReport report)
         _branches.Clear();
     }
 
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<IReadOnlyList<Damage>> EndAsync(DoneOutcome decided)
+    private async ValueTask<IReadOnlyList<Damage>> CommitWithLocksAsync(AtomicAction action)
     {
-        Task<BranchEnd>[] calls = StartEnds(commits: decided == DoneOutcome.Committed);
+        IApplicationBranch[] prepared = [.. _branches];
+        try
+        {
+            return await EndAsync(DoneOutcome.Committed, LockOrder.StartCommits(prepared, action))
+                .ConfigureAwait(false);
+        }
+        finally
+        {
+            await LockOrder.ReleaseAsync(Aside, prepared, action.Client).ConfigureAwait(false);
+        }
+    }
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<IReadOnlyList<Damage>> EndAsync(DoneOutcome decided, Task<BranchEnd>[] calls)
+    {
         Task all = WhenAll(calls);
         if (Overdue is var (after, clock))
         {

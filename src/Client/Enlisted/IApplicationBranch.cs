@@ -92,11 +92,17 @@ internal interface ISessionBranch
     /// <summary>Set if the application's own SQL has ended the transaction. The branch must be rolled back.</summary>
     Refusal? EndedByApplication { get; }
 
-    /// <summary>True if a library has borrowed the session, so that <see cref="TakeBackAsync"/> is needed.</summary>
-    bool IsLent => false;
+    /// <summary>True if <see cref="TakeBackAsync"/> has something to do, as for a lent session.</summary>
+    bool MustBeTakenBack => false;
 
-    /// <summary>Ends the work in a lent session, before any branch commits. Returns why it cannot commit.</summary>
+    /// <summary>When it has taken its first advisory lock. Null without one, and before it was taken back.</summary>
+    long? LockedAt => null;
+
+    /// <summary>Ends the work in the session, before any branch commits. Returns why it cannot commit.</summary>
     ValueTask<Refusal?> TakeBackAsync(CancellationToken cancellation) => default;
+
+    /// <summary>Ends the advisory locks that a deciding branch has kept beyond its commit. Never throws.</summary>
+    Task ReleaseLocksAsync() => Task.CompletedTask;
 
     /// <summary>Marks the error as transient if it comes from the loss of this branch's connection.</summary>
     void NoteError(Exception error);

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Ccr.Client.Ending;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -331,6 +332,14 @@ internal sealed class EnlistedWork(BranchContext context)
     {
         if (commit)
         {
+            if (LockOrder.HasLocks(enlisted.Branch))
+            {
+                await Task.WhenAll(Prepared.Where(other => LockOrder.Follows(enlisted.Branch, other.Branch))
+                        .Select(Task (other) => other.End))
+                    .WaitAsync(ClientLimits.AnswerPatience, options.Time)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
             return enlisted.IsPrepared
                 ? await enlisted.Branch.CommitAsync(CancellationToken.None).ConfigureAwait(false)
                 : BranchEnd.HandedOver;

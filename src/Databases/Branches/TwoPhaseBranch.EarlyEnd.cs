@@ -16,6 +16,26 @@ internal sealed partial class TwoPhaseBranch
     /// </summary>
     public DoneEnd? Damage => CheckForEarlyEnd() is null ? null : DoneEnd.Hazard(OwnCommit);
 
+    /// <summary>True if the server rejects the session's writes after a rollback.</summary>
+    public bool IsWriteGuarded { get; private set; }
+
+    /// <summary>A pooler would give the read-only session to others.</summary>
+    private bool NeedsWriteGuard => Database.Sessions is { IsLent: true, Pins: false } && !Branch.IsReadOnly;
+
+    /// <summary>
+    /// Called before a library gets the session. The guard must precede BEGIN, so a branch that has sent nothing yet
+    /// begins again.
+    /// </summary>
+    public async Task GuardWritesAsync()
+    {
+        Database.Sessions.IsLent = true;
+        if (!IsWriteGuarded && NeedsWriteGuard && DriverTraits.IsBeginPending(Inner) && _use.Transaction is { } own)
+        {
+            await own.DisposeAsync().ConfigureAwait(false);
+            await BeginAsync(CancellationToken.None).ConfigureAwait(false);
+        }
+    }
+
     public void NoteEarlyEnd() => _hasEndedEarly = true;
 
     /// <summary>Returns why the branch cannot go on, or null. A later BEGIN does not change the result.</summary>

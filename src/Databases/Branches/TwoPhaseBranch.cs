@@ -46,8 +46,11 @@ internal sealed partial class TwoPhaseBranch(XaBranch branch, DriverUse use) : B
     public override async ValueTask BeginAsync(CancellationToken cancellation)
     {
         string? tag = Database.Sessions.Pins ? null : Database.SessionTag;
-        DbTransaction? own = await Dialect.BeginTaggedAsync(Inner, _name, Branch.Level, Branch.Mode, tag, cancellation)
-            .ConfigureAwait(false);
+        DbTransaction? own;
+        (own, IsWriteGuarded) = NeedsWriteGuard
+            ? await Dialect.BeginGuardedAsync(Inner, _name, Branch.Level, tag, cancellation).ConfigureAwait(false)
+            : (await Dialect.BeginTaggedAsync(Inner, _name, Branch.Level, Branch.Mode, tag, cancellation)
+                .ConfigureAwait(false), false);
         _use = _use with { Transaction = own };
         if (Dialect.MayLoseOnePhase(Inner))
         {
@@ -87,6 +90,7 @@ internal sealed partial class TwoPhaseBranch(XaBranch branch, DriverUse use) : B
                 await Branch.ReleaseAsync(isClean: true).ConfigureAwait(false);
                 return ApplicationVote.NoChange;
             case BranchVote.Refused:
+                Database.Sessions.HasFailedToPrepare |= Dialect.MayForbidPrepare(result.Exception);
                 Refusal why = AfterFailedEnd(result.Exception)
                     ?? await CopyShownByAsync(result.Exception).ConfigureAwait(false) ?? result.Refusal;
                 await Branch.ReleaseAsync(isClean: true).ConfigureAwait(false);

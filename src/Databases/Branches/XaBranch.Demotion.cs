@@ -34,7 +34,8 @@ internal sealed partial class XaBranch
     private async Task AskForDemotionAsync(Exception error)
     {
         // A session keeps the read-only default of its database after a reset. PostgreSQL 14 and later report it.
-        bool isDefault = DriverTraits.ParameterOf(Inner, "default_transaction_read_only") == "on";
+        bool isDefault = DriverTraits.ParameterOf(Inner, "default_transaction_read_only") == "on"
+            && !TwoPhase!.IsWriteGuarded;
 
         // A pooler hides the session's number. A default of the role or the connection string is the program's choice.
         string query = $"""

@@ -14,9 +14,11 @@ internal sealed partial class XaBranch
 
     /// <summary>False if there is no guard yet, or a rollback to a savepoint may have removed it.</summary>
     private bool _isGuarded;
+    private bool _isLent;
 
     /// <inheritdoc/>
-    public bool IsLent { get; private set; }
+    public bool MustBeTakenBack => _isLent || _effects is { MustBeChecked: true }
+        || Connection.Statements.Triggers is { HasDeferredTriggers: true };
 
     private bool CanQuery => DriverTraits.IsExecuting(Inner) != true && !DriverTraits.HasFailed(Inner);
 
@@ -24,26 +26,41 @@ internal sealed partial class XaBranch
     internal void Lend()
     {
         ThrowIfEnds(statement: null);
-        IsLent = true;
+        _isLent = Effects!.HasUnseenSql = true;
         if (!_isGuarded && CanQuery)
         {
+            Blocking.Run(TwoPhase!.GuardWritesAsync());
             CompareMark(Blocking.Run(Where.Dialect.AddGuardAsync(Inner, ++_guards)));
             _isGuarded = true;
         }
     }
 
     /// <inheritdoc/>
-    public async ValueTask<Refusal?> TakeBackAsync(CancellationToken cancellation)
+    public ValueTask<Refusal?> TakeBackAsync(CancellationToken cancellation) =>
+        TakeBackAsync(commits: true, cancellation);
+
+    private async ValueTask<Refusal?> TakeBackAsync(bool commits, CancellationToken cancellation)
     {
-        IsLent = false;
+        (bool wasLent, _isLent) = (_isLent, false);
         try
         {
             if (await IsReadyToEndAsync().ConfigureAwait(false) && CanQuery && TwoPhase!.CheckForEarlyEnd() is null)
             {
-                CompareMark(await Where.Dialect.RemoveGuardsAsync(Inner, cancellation).ConfigureAwait(false));
-                if (Connection.Statements.Settings is { } settings)
+                if (wasLent)
                 {
-                    await settings.CheckBorrowedAsync(cancellation).ConfigureAwait(false);
+                    CompareMark(await Where.Dialect.RemoveGuardsAsync(Inner, cancellation).ConfigureAwait(false));
+                    await Connection.Statements.Settings!.CheckBorrowedAsync(cancellation).ConfigureAwait(false);
+                }
+
+                if (commits && Connection.Statements.Triggers is { HasDeferredTriggers: true } triggers)
+                {
+                    await triggers.PrepareTriggersAsync(cancellation).ConfigureAwait(false);
+                }
+
+                if (commits && _effects is { MustBeChecked: true }
+                    && await _effects.CheckAsync(cancellation).ConfigureAwait(false) is { } no)
+                {
+                    return Of(no);
                 }
             }
         }

@@ -14,6 +14,9 @@ internal sealed partial class XaBranch
     private bool _isConnectionEnded, _hasLostConnection;
     private volatile bool _isEnding;
 
+    /// <summary>The session stays out of the pool after the deciding commit, because it holds advisory locks.</summary>
+    private bool _holdsLocks, _isParked;
+
     /// <summary>Why the branch was undone while the application worked in it, or null.</summary>
     internal string? EndedBecause { get; set; }
 
@@ -141,17 +144,48 @@ internal sealed partial class XaBranch
     private async ValueTask<AloneEnd> FinishAndDecideAsync(CancellationToken cancellation) =>
         await RunFinalStatementAsync(cancellation).ConfigureAwait(false) is { } failed
             ? new AloneEnd(false, failed)
+            : LockedAt is not null ? await DecideWithLocksAsync(cancellation).ConfigureAwait(false)
             : await _kind.DecideAsync(DecisionTable.KeyOf(Name), cancellation).ConfigureAwait(false);
+
+    private async ValueTask<AloneEnd> DecideWithLocksAsync(CancellationToken cancellation)
+    {
+        if (await RunBeforeEndAsync(_effects!.Hold, cancellation).ConfigureAwait(false) is { } failed)
+        {
+            return new AloneEnd(false, failed);
+        }
+
+        _holdsLocks = true;
+        AloneEnd end = await _kind.DecideAsync(DecisionTable.KeyOf(Name), cancellation).ConfigureAwait(false);
+        if (end.IsDeclined)
+        {
+            _holdsLocks = false;
+            await _effects.StopHoldingAsync().ConfigureAwait(false);
+        }
+
+        return end;
+    }
+
+    async Task ISessionBranch.ReleaseLocksAsync()
+    {
+        _holdsLocks = false;
+        if (Interlocked.Exchange(ref _isParked, false))
+        {
+            await DisposeInnerAsync(isClean: true).ConfigureAwait(false);
+        }
+    }
 
     private async ValueTask<AloneEnd> FinishAndCommitAloneAsync(CancellationToken cancellation) =>
         await RunFinalStatementAsync(cancellation).ConfigureAwait(false) is { } failed
             ? new AloneEnd(false, failed)
             : await _kind.CommitAloneAsync(cancellation).ConfigureAwait(false);
 
+    private ValueTask<Refusal?> RunFinalStatementAsync(CancellationToken cancellation) =>
+        RunBeforeEndAsync(Connection.FinalStatement?.Invoke(), cancellation);
+
     /// <summary>If the statement fails, the branch is rolled back, and the result says why.</summary>
-    private async ValueTask<Refusal?> RunFinalStatementAsync(CancellationToken cancellation)
+    private async ValueTask<Refusal?> RunBeforeEndAsync(string? text, CancellationToken cancellation)
     {
-        if (Connection.FinalStatement?.Invoke() is not { } text || !await IsReadyToEndAsync().ConfigureAwait(false))
+        if (text is null || !await IsReadyToEndAsync().ConfigureAwait(false))
         {
             return null;
         }
@@ -211,6 +245,16 @@ internal sealed partial class XaBranch
         Connection.OnEnding();
         await EndInterruptionsAsync().ConfigureAwait(false);
         isClean &= !_isOnFormerPrimary; // such a server may have rejected the rollback
+        if (isClean && _holdsLocks)
+        {
+            _isParked = true;
+            return;
+        }
+
+        isClean = isClean
+            && (_effects is null || await _effects.ReleaseAsync().ConfigureAwait(false))
+            && (TwoPhase is not { IsWriteGuarded: true }
+                || await Where.Dialect.AllowWritesAsync(Inner).ConfigureAwait(false));
         if (isClean && !Where.Sessions.Pins) // a pooler has given the session away
         {
             await Connection.OnReleasingAsync().ConfigureAwait(false);

@@ -1,6 +1,7 @@
 using System.Data;
 using System.Data.Common;
 using Ccr.Client;
+using Ccr.Databases.Branches;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using DoneEnd = Ccr.Client.BranchEnd;
@@ -15,6 +16,7 @@ internal sealed partial class XaBranch
     : IDecidingBranch, IBlockingBranch, IRegisteredBranch, IObservableBranch, ISessionBranch, ISavepointBranch
 {
     private readonly BranchKind _kind;
+    private BranchEffects? _effects;
 
     private XaBranch(
         XaDatabase database, DbConnection inner, XaName name, BranchMode mode, IsolationLevel level, DriverUse use)
@@ -24,6 +26,10 @@ internal sealed partial class XaBranch
         TwoPhase?.SetName(name);
         ServerIds = new BranchNote(DriverTraits.BackendOf(inner), 0);
         Connection = XaConnection.Of(this, inner, database.Time);
+        if (database.UseDriverCommands)
+        {
+            Effects?.HasUnseenSql = true;
+        }
     }
 
     /// <summary>The connection to work with.</summary>
@@ -55,6 +61,13 @@ internal sealed partial class XaBranch
     bool IObservableBranch.MayBePrepared => TwoPhase is { MayBePrepared: true };
 
     Refusal? ISessionBranch.EndedByApplication => TwoPhase?.CheckForEarlyEnd();
+
+    /// <inheritdoc/>
+    public long? LockedAt => _effects?.LockedAt;
+
+    /// <summary>Null for an engine without them. Most branches never need them.</summary>
+    internal BranchEffects? Effects =>
+        _effects ??= Where.TwoPhase?.AdvisoryLocks is { } locks ? new(this, locks) : null;
 
     internal XaDatabase Where { get; }
 
@@ -150,7 +163,8 @@ internal sealed partial class XaBranch
     {
         try
         {
-            return TwoPhase is null || await Where.Dialect.HasChangedAsync(Inner, cancellation).ConfigureAwait(false);
+            return TwoPhase is null || (_effects is { MayNotify: true } && !CommitsLast)
+                || await Where.Dialect.HasChangedAsync(Inner, cancellation).ConfigureAwait(false);
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e) || e is OperationCanceledException)
         {
@@ -162,7 +176,8 @@ internal sealed partial class XaBranch
     {
         try
         {
-            return TwoPhase is not null && await IsReadyToEndAsync().ConfigureAwait(false)
+            return TwoPhase is not null && _effects is not { MayNotify: true }
+                && await IsReadyToEndAsync().ConfigureAwait(false)
                 && await Where.Dialect.HasOnlyReadAsync(Inner, cancellation).ConfigureAwait(false);
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e) || e is OperationCanceledException)
@@ -199,7 +214,7 @@ internal sealed partial class XaBranch
         NoteFailedSession();
         await EndInterruptionsAsync().ConfigureAwait(false);
         await StopWorkAsync(cancels: true).ConfigureAwait(false);
-        if (IsLent && await TakeBackAsync(cancellation).ConfigureAwait(false) is not null)
+        if (_isLent && await TakeBackAsync(commits: false, cancellation).ConfigureAwait(false) is not null)
         {
             damage = TwoPhase!.Damage;
         }
@@ -226,12 +241,14 @@ internal sealed partial class XaBranch
     /// <inheritdoc/>
     public bool DecidesFor(IApplicationBranch other) => other is XaBranch { Name.DecidedBy: not 0 } its
         && its.Name.DecidedBy == Where.Decider.InNames(OnePhase?.Decider?.Number ?? Where.Decider.KnownId)
-        && Where.TwoPhase?.MayLoseOnePhase(Inner) != true;
+        && Where.TwoPhase?.MayLoseOnePhase(Inner) != true
+        && (LockedAt is null || !Where.Sessions.Pins); // after a failed COMMIT, a pooler would hand the locks on
 
     /// <inheritdoc/>
-    public ValueTask<AloneEnd> DecideAsync(CancellationToken cancellation) => Connection.FinalStatement is null
-        ? _kind.DecideAsync(DecisionTable.KeyOf(Name), cancellation)
-        : FinishAndDecideAsync(cancellation);
+    public ValueTask<AloneEnd> DecideAsync(CancellationToken cancellation) =>
+        Connection.FinalStatement is null && LockedAt is null
+            ? _kind.DecideAsync(DecisionTable.KeyOf(Name), cancellation)
+            : FinishAndDecideAsync(cancellation);
 
     Task<bool> IObservableBranch.IsFinishedAsync() => PreparedCheck.IsGoneAsync(
         Where, found => Name.Action.Equals(found.Managed?.Action) && Branch.Equals(found.Managed?.Branch));

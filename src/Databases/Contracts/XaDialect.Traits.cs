@@ -1,5 +1,6 @@
 using System.Data;
 using System.Data.Common;
+using Ccr.Databases.Contracts;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Resources.Xa;
@@ -96,6 +97,26 @@ public abstract partial class XaDialect
 
     /// <summary>Undoes <see cref="AddGuardAsync"/>, and returns the text for the present transaction.</summary>
     internal virtual ValueTask<string?> RemoveGuardsAsync(DbConnection connection, CancellationToken cancel) => default;
+
+    /// <summary>
+    /// Begins a branch whose session can write nothing after a rollback, until <see cref="AllowWritesAsync"/>.
+    /// </summary>
+    internal virtual ValueTask<(DbTransaction? Transaction, bool IsGuarded)> BeginGuardedAsync(
+        DbConnection connection, string branch, IsolationLevel isolation, string? tag, CancellationToken cancel) =>
+        throw new NotSupportedException();
+
+    /// <summary>Returns false if the session must be closed.</summary>
+    internal virtual Task<bool> AllowWritesAsync(DbConnection connection) => Task.FromResult(true);
+
+    /// <summary>Null unless the engine has advisory locks that end with a transaction.</summary>
+    internal virtual AdvisoryLockSql? AdvisoryLocks => null;
+
+    /// <summary>True if this error of a prepare may come from a setting of the server.</summary>
+    internal virtual bool MayForbidPrepare(Exception? error) => false;
+
+    /// <summary>The setting that keeps the server from preparing any transaction, with its remedy. Or null.</summary>
+    internal virtual Task<string?> WhyNoPrepareAsync(DbConnection connection, CancellationToken cancel) =>
+        Task.FromResult<string?>(null);
 
     /// <summary>Gives an idle session the state of a new one. If this fails, the session must be closed.</summary>
     internal virtual Task ResetSessionAsync(DbConnection connection) => Task.FromException(new NotSupportedException());

@@ -1,5 +1,6 @@
 using System.Data.Common;
 using Ccr.Client;
+using Ccr.Databases.Branches.Sharing;
 
 namespace Ccr.Resources.Xa;
 
@@ -11,6 +12,7 @@ internal sealed class BranchSavepoint(XaConnection connection) : IBranchSavepoin
 {
     private readonly string _name = connection.NewPart();
     private XaTransaction? _enclosing;
+    private SettingMarks.Mark? _mark;
 
     private XaStatements Statements => connection.Statements;
 
@@ -24,6 +26,7 @@ internal sealed class BranchSavepoint(XaConnection connection) : IBranchSavepoin
         await ExecuteAsync("SAVEPOINT", () =>
         {
             _enclosing = Statements.Savepoints.Innermost;
+            _mark = Statements.TransactionalSettings?.Begin(owner: null);
             Statements.Undone.Save(_name, Statements.Count);
         }).ConfigureAwait(false);
         return this;
@@ -33,8 +36,11 @@ internal sealed class BranchSavepoint(XaConnection connection) : IBranchSavepoin
     /// Releases the savepoint, unless a transaction of BeginTransaction overlaps it. Such a transaction has already
     /// released this savepoint, or would lose its own savepoint with it.
     /// </summary>
-    public Task ReleaseAsync() =>
-        IsNested ? ExecuteAsync("RELEASE SAVEPOINT", () => Statements.Undone.Release(_name)) : Task.CompletedTask;
+    public Task ReleaseAsync() => !IsNested ? Task.CompletedTask : ExecuteAsync("RELEASE SAVEPOINT", () =>
+    {
+        Statements.Undone.Release(_name);
+        Statements.TransactionalSettings?.Release(_mark!);
+    });
 
     public async Task RollBackAsync()
     {
@@ -47,7 +53,7 @@ internal sealed class BranchSavepoint(XaConnection connection) : IBranchSavepoin
         await ExecuteAsync("ROLLBACK TO SAVEPOINT", () =>
         {
             Statements.Undone.RollBack(_name, Statements.Count);
-            Statements.Settings?.RollsBack();
+            Statements.TransactionalSettings?.RollBack(_mark!);
         }).ConfigureAwait(false);
         await ReleaseAsync().ConfigureAwait(false);
     }
@@ -61,11 +67,12 @@ internal sealed class BranchSavepoint(XaConnection connection) : IBranchSavepoin
         using DbCommand command = connection.CreateDriverCommand();
         string? text = command.CommandText = connection.Savepoint(verb, _name);
         await Statements.RunAsync(
-            command,
-            (own, cancel) =>
+            this,
+            (_, cancel) =>
             {
                 beforeExecute();
-                return text is null ? Task.FromResult(0) : connection.ExecuteSavepointAsync(own, blocks: false, cancel);
+                return text is null ? Task.FromResult(0) : DriverSpans.StartOwn(
+                    command, cancel, (own, stop) => connection.ExecuteSavepointAsync(own, blocks: false, stop));
             },
             Statements.Savepoints.Innermost?.Owner ?? connection, by: null, CancellationToken.None)
             .ConfigureAwait(false);

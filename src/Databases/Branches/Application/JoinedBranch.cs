@@ -18,7 +18,7 @@ internal sealed class JoinedBranch(XaConnection connection, Transaction? scope, 
 
     public XaConnection Connection { get; } = connection;
 
-    public ConnectionSettings Settings { get; } = before?.Find(connection)?.Settings ?? new();
+    public ConnectionSettings Settings { get; } = before?.Find(connection)?.Settings.Reopened() ?? new();
 
     /// <summary>The status of the scope's transaction, or null without a scope.</summary>
     public TransactionStatus? Status => _information is null ? null : ScopeStatus.Of(_information);
@@ -33,6 +33,13 @@ internal sealed class JoinedBranch(XaConnection connection, Transaction? scope, 
     public bool IsCurrent => IsCurrentScope(scope) && (scope is not null || Entered == _entered);
 
     private static object? Entered => TransactionContext.Locate().Join()?.Identity;
+
+    /// <summary>Ends the connection's settings in all its open branches, because it gets another user.</summary>
+    public void EndSettings()
+    {
+        Settings.End(hasOtherUser: true);
+        _outer?.EndSettings();
+    }
 
     public static bool IsCurrentScope(Transaction? scope)
     {

@@ -30,8 +30,8 @@ internal partial class JoiningConnection
     /// <summary>Clears the remembered settings for the connection's next user.</summary>
     public void ForgetSettings()
     {
-        _lasting?.Forget();
-        _isReopened = _wasKeptOpen = false;
+        _lastJoined?.EndSettings();
+        ForgetLasting();
     }
 
     void IStatementOwner.Executed(SettingEffects effects)
@@ -117,7 +117,7 @@ internal partial class JoiningConnection
 
         if ((_joined is null && !_isReopened) || (_wasKeptOpen && !_isKeptOpen!()))
         {
-            ForgetSettings();
+            ForgetLasting();
         }
         else
         {
@@ -134,8 +134,14 @@ internal partial class JoiningConnection
     {
         if (!_isReopened || !IsOpen)
         {
-            ForgetSettings();
+            ForgetLasting();
         }
+    }
+
+    private void ForgetLasting()
+    {
+        _lasting?.Forget();
+        _isReopened = _wasKeptOpen = false;
     }
 
     private async ValueTask<bool> RestoreSettingsAsync(bool blocks, CancellationToken cancellation)

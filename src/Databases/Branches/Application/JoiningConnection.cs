@@ -426,7 +426,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
 
         Initialize?.Invoke(branch.Inner);
         _joined = _lastJoined = new JoinedBranch(branch, scope, _lastJoined);
-        branch.Statements.Settings?.Open(_lastJoined.Settings);
+        _lastJoined.Settings.IsOpen = true;
         branch.Ending += OnBranchEnding;
         branch.Releasing += ReadSettingsAsync;
         _lasting?.JoinsBranch();
@@ -437,7 +437,12 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
     {
         if (Interlocked.Exchange(ref _joined, null) is { } joined)
         {
-            joined.Connection.Statements.Settings?.Close(joined.Settings);
+            joined.Settings.IsOpen = false;
+            if (Context is null && _lasting is { Sql.ResetsAtClose: true }) // EF Core closes after each statement
+            {
+                joined.Settings.End(hasOtherUser: false);
+            }
+
             joined.Connection.Ending -= OnBranchEnding;
             joined.Connection.Releasing -= ReadSettingsAsync;
             ReportState(isOpen: false);

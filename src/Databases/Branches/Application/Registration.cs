@@ -90,6 +90,11 @@ internal sealed class Registration(XaDatabase database, UsualDriver driver, stri
                 database.Decider.GiveUp("The program may not register it, so the manager may lack permissions on the "
                     + "decision table.");
             }
+            catch (CcrRefusedException)
+            {
+                database.Sessions.HasFailedToPrepare = !database.IsOnePhase;
+                throw;
+            }
         }
 
         _at = client.Manager is not { } now ? null : now == entry?.Manager ? entry : EntryAt(now);

@@ -2,6 +2,7 @@ using System.Data;
 using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
 using Ccr.Client;
+using Ccr.Databases.Branches.Sharing;
 using Ccr.Databases.Contracts.Scanning;
 
 namespace Ccr.Resources.Xa;
@@ -47,6 +48,12 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
             }
         }
     }
+
+    /// <summary>The sidecar sets it, because it follows its connections' settings itself.</summary>
+    public IDeferredTriggers? Triggers { get => field ?? _settings; set; }
+
+    /// <summary>The settings, if a rollback to a savepoint undoes their changes.</summary>
+    public SharedSettings? TransactionalSettings => SettingsSql is { IsTransactional: true } ? Settings : null;
 
     /// <inheritdoc cref="DecisionDialect.AllowsOpenReaders"/>
     public bool AllowsOpenReaders { get; init; }
@@ -117,6 +124,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
             Admit(sql, by);
             SettingEffects? effects = EffectsOf(sql, by);
             Blocking.Run(ApplySettingsAsync(statement, sql, effects, owner, blocks: true, CancellationToken.None));
+            Blocking.Run(NoteEffectsAsync(effects, blocks: true, CancellationToken.None));
             Blocking.Run(GuardAsync(sql, by, CancellationToken.None));
             T result = Keep(DriverSpans.StartOwn(statement, execute, static (own, run) => run(own)), by);
             Blocking.Run(RecordSettingsAsync(effects, owner, blocks: true, CancellationToken.None));
@@ -161,6 +169,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
             Admit(sql, by);
             SettingEffects? effects = EffectsOf(sql, by);
             await ApplySettingsAsync(statement, sql, effects, owner, blocks: false, cancellation).ConfigureAwait(false);
+            await NoteEffectsAsync(effects, blocks: false, cancellation).ConfigureAwait(false);
             await GuardAsync(sql, by, cancellation).ConfigureAwait(false);
             T result = Keep(await DriverSpans.StartOwn(statement, cancellation, execute).ConfigureAwait(false), by);
             await RecordSettingsAsync(effects, owner, blocks: false, CancellationToken.None).ConfigureAwait(false);
@@ -354,6 +363,9 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
     private ValueTask<bool> GuardAsync(SqlScript sql, ManagedStatement? by, CancellationToken cancellation) =>
         branch is null || by is null ? default : branch.GuardAsync(sql, cancellation);
 
+    private ValueTask<bool> NoteEffectsAsync(SettingEffects? effects, bool blocks, CancellationToken cancellation) =>
+        effects is not null && branch?.Effects is { } noted ? noted.NoteAsync(effects, blocks, cancellation) : default;
+
     private SavepointStack NewStack() => new(database);
 
     private SettingEffects? EffectsOf(SqlScript sql, ManagedStatement? by) =>
@@ -392,7 +404,9 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
                 .ConfigureAwait(false);
         }
 
-        return NeedsSettings(effects, owner) && Settings is { } settings
+        // Ccr's own questions, savepoints and messages take the session as it is.
+        return statement is not (XaBranch or BranchSavepoint) && NeedsSettings(effects, owner)
+            && Settings is { } settings && (owner?.Settings is not null || !SettingsSql!.IsOfOutbox(sql))
             && await settings.ApplyAsync(sql, effects, owner, blocks, cancellation).ConfigureAwait(false);
     }
 

@@ -1,6 +1,7 @@
 using System.Data;
 using System.Data.Common;
 using Ccr.Databases.Branches.Application;
+using Ccr.Databases.Branches.Sharing;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Resources.Xa;
@@ -15,6 +16,8 @@ internal sealed class XaTransaction : DbTransaction
     private readonly string _name;
     private bool _isOver;
     private bool _hasBegun;
+    private bool _isCommitting;
+    private SettingMarks.Mark? _mark;
 
     private XaTransaction(XaConnection connection, IStatementOwner owner, IsolationLevel isolation, string? name = null)
     {
@@ -54,6 +57,8 @@ internal sealed class XaTransaction : DbTransaction
     private bool IsOfSave { get; init; }
 
     private SavepointStack Stack => _connection.Statements.Savepoints;
+
+    private SharedSettings? Settings => _connection.Statements.TransactionalSettings;
 
     private UndoneStatements Undone => _connection.Statements.Undone;
 
@@ -172,12 +177,14 @@ internal sealed class XaTransaction : DbTransaction
     private string? Beginning()
     {
         Stack.Push(this);
+        _mark = IsOfSave || !HoldsSession ? null : Settings?.Begin(Owner);
         Undone.Save(_name, _connection.Statements.Count);
         return _connection.Savepoint("SAVEPOINT", Quoted(_name));
     }
 
     private string? Committing()
     {
+        _isCommitting = true;
         if (!Stack.Commit(this))
         {
             return null;
@@ -204,6 +211,11 @@ internal sealed class XaTransaction : DbTransaction
     {
         string? text = RollingBackTo(_name);
         Stack.Pop(this);
+        if (_mark is not null)
+        {
+            Settings!.RollBack(_mark);
+        }
+
         return text;
     }
 
@@ -317,15 +329,20 @@ internal sealed class XaTransaction : DbTransaction
         }
     }
 
-    private Task<int> ExecuteAsync(DbCommand command, string? text, bool blocks, CancellationToken cancellation)
+    private async Task<int> ExecuteAsync(DbCommand command, string? text, bool blocks, CancellationToken cancellation)
     {
+        if (_isCommitting && _mark is not null)
+        {
+            await Settings!.CommitAsync(_mark, blocks, cancellation).ConfigureAwait(false);
+        }
+
         if (text is null || (IsOfSave && !text.StartsWith("ROLLBACK", StringComparison.Ordinal)
             && DriverTraits.TrySendWithNext(_connection.Inner, text, hasRows: false)))
         {
-            return Task.FromResult(0);
+            return 0;
         }
 
         command.CommandText = text;
-        return _connection.ExecuteSavepointAsync(command, blocks, cancellation);
+        return await _connection.ExecuteSavepointAsync(command, blocks, cancellation).ConfigureAwait(false);
     }
 }

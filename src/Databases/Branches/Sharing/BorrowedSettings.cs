@@ -17,15 +17,10 @@ internal sealed class BorrowedSettings
     /// </summary>
     public Dictionary<string, object?> Inherited { get; } = [];
 
-    public ConnectionSettings Settings { get; } = new();
+    public ConnectionSettings Settings { get; private set; } = new() { IsBorrowed = true };
 
     /// <summary>True if a borrowed connection may have changed the session since it was last read.</summary>
     public bool MayHaveChanged { get; set; }
-
-    /// <summary>
-    /// The session of the first connection that was opened after the borrowed ones. That session gets their settings.
-    /// </summary>
-    public Dictionary<string, object?>? NextSession { get; private set; }
 
     /// <summary>True if several were open together since the session was last read.</summary>
     public bool WasShared { get; set; }
@@ -64,7 +59,7 @@ internal sealed class BorrowedSettings
     /// <summary>Called before a second connection is borrowed, which would get the settings of the first.</summary>
     public void ThrowIfChanged(string database)
     {
-        if ((Settings.Own.Keys.FirstOrDefault() ?? ReportedChange) is { } name)
+        if ((Settings.Own.Values.Keys.FirstOrDefault() ?? ReportedChange) is { } name)
         {
             throw new InvalidOperationException(
                 $"An open connection from OpenNpgsql has changed {name} in the session that all connections to "
@@ -73,26 +68,13 @@ internal sealed class BorrowedSettings
         }
     }
 
-    public void Opens(Dictionary<string, object?> session)
+    /// <summary>Called after the session was read. The settings end with the last borrowed connection.</summary>
+    public void ForgetDisposed()
     {
-        if ((MayHaveChanged || Settings.Own.Count > 0) && !IsInUse)
+        if (!IsInUse)
         {
-            NextSession ??= session;
-        }
-    }
-
-    /// <summary>Like the driver, passes the settings of a closed connection on to the next one.</summary>
-    public void PassOn()
-    {
-        if (NextSession is { } next)
-        {
-            foreach ((string name, object? value) in Settings.Own)
-            {
-                next[name] = value;
-            }
-
-            Settings.Own.Clear();
-            NextSession = null;
+            Settings.End(hasOtherUser: true);
+            (Settings, ReportedChange) = (new() { IsBorrowed = true }, null);
         }
     }
 
@@ -110,7 +92,7 @@ internal sealed class BorrowedSettings
 
     public void ThrowIfOverwritten(string[] names, string database)
     {
-        string? name = Array.Find(names, one => Settings.Own.ContainsKey(one) || Inherited.ContainsKey(one));
+        string? name = Array.Find(names, one => Settings.Has(one) || Inherited.ContainsKey(one));
         if (name is not null && IsInUse)
         {
             throw new InvalidOperationException(

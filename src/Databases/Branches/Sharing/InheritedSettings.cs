@@ -1,57 +1,56 @@
+using System.Collections.Immutable;
+
 namespace Ccr.Resources.Xa;
 
 /// <summary>
-/// The settings that a connection inherits from the other connections of its branch. SET LOCAL holds for the whole
-/// transaction, so it reaches the connections that have no value of their own. A plain SET stays with its connection.
-/// The program may expect either behavior, so a connection that depends on this rule causes a warning.
+/// The settings that a connection inherits from the other connections of its branch. SET LOCAL outside BeginTransaction
+/// holds for the whole transaction, so it reaches the connections that have no value of their own. A plain SET stays
+/// with its connection. The program may expect either behavior, so a connection that depends on this causes a warning.
 /// </summary>
 internal sealed class InheritedSettings(XaBranch branch)
 {
-    private readonly Dictionary<string, Dictionary<ConnectionSettings, Made>> _made = [];
-
     /// <summary>
     /// The settings that only other connections have made, and whether the current connection inherits each.
     /// </summary>
     private readonly Dictionary<string, bool> _ofOthers = [];
     private bool _isReported;
 
-    /// <summary>True if the current connection has only inherited this value.</summary>
-    public bool Has(string name) => _ofOthers.GetValueOrDefault(name);
+    /// <summary>Each connection's last value of each setting, the latest last.</summary>
+    public ImmutableList<Made> All { get; set; } = [];
 
-    public void Add(ConnectionSettings by, string name, object? value, bool isLocal)
-    {
-        _made.TryAdd(name, []);
-        _made[name][by] = new Made(value, isLocal);
-    }
+    public void Add(ConnectionSettings by, string name, object? value, bool isLocal) =>
+        All = All.RemoveAll(one => one.By == by && one.Name == name).Add(new(name, by, value, isLocal));
 
     /// <summary>Forgets a setting, because it has a new default for all connections.</summary>
-    public void Remove(string name) => _made.Remove(name);
+    public void Remove(string name) => All = All.RemoveAll(one => one.Name == name);
 
     /// <summary>True if another connection has changed the setting.</summary>
     public bool IsMadeByOther(ConnectionSettings own, string name) =>
-        _made.GetValueOrDefault(name)?.Keys.Any(one => one != own) == true;
+        All.Exists(one => one.Name == name && one.By != own);
 
     /// <summary>Applies the inherited values when the session passes to another connection.</summary>
     /// <param name="next">The connection that gets the session.</param>
     /// <param name="wanted">The values for that connection. The inherited values are written into it.</param>
-    /// <param name="isUnset">True for a setting that neither the connection nor its current statement sets.</param>
+    /// <param name="isMadeNext">True for a setting that the connection's current statement sets.</param>
     /// <param name="hasDefault">True for a setting that the program has given a value for all connections.</param>
     public void Apply(
-        ConnectionSettings next, Dictionary<string, object?> wanted, Func<string, bool> isUnset,
+        ConnectionSettings next, Dictionary<string, object?> wanted, Func<string, bool> isMadeNext,
         Func<string, bool> hasDefault)
     {
         _ofOthers.Clear();
         _isReported = false;
-        foreach ((string name, Dictionary<ConnectionSettings, Made> made) in _made)
+        foreach (IGrouping<string, Made> made in All.Where(one => !next.Has(one.Name)).GroupBy(one => one.Name))
         {
-            Made[] open = [.. made.Where(one => one.Key.IsOpen).Select(one => one.Value).Distinct()];
-            Made[] others = open is [] ? [.. made.Values.Distinct()] : open;
+            string name = made.Key;
+            if (made.LastOrDefault(one => one.By.Identity == next.Identity) is { IsLocal: true } earlier)
+            {
+                wanted[name] = earlier.Value;
+                continue;
+            }
 
-            // As with the driver, a connection that reuses the session of a closed one begins with its values.
-            bool isPassedOn = made.Keys.Any(one => one.Session == next.Session)
-                || made.Any(one => one.Key.Session is null && IsSame(one.Value.Value, wanted[name]));
-            if (next.Session is not null && isUnset(name) && !isPassedOn
-                && others.Any(one => !IsSame(one.Value, wanted[name])))
+            Made[] present = [.. made.Where(one => !one.By.HasEnded).DistinctBy(one => (one.Value, one.IsLocal))];
+            Made[] others = present is [] ? [made.LastOrDefault(one => one.IsLocal) ?? made.Last()] : present;
+            if (!isMadeNext(name) && others.Any(one => !IsSame(one.Value, wanted[name])))
             {
                 _ofOthers[name] = others is [{ IsLocal: true }] && !hasDefault(name);
                 wanted[name] = _ofOthers[name] ? others[0].Value : wanted[name];
@@ -87,7 +86,7 @@ internal sealed class InheritedSettings(XaBranch branch)
     }
 
     /// <summary>A custom setting that was never made reads as null, and one that was reset as empty.</summary>
-    private static bool IsSame(object? one, object? other) => Equals(one ?? "", other ?? "");
+    public static bool IsSame(object? one, object? other) => Equals(one ?? "", other ?? "");
 
-    private readonly record struct Made(object? Value, bool IsLocal);
+    internal sealed record Made(string Name, ConnectionSettings By, object? Value, bool IsLocal);
 }

@@ -1,3 +1,5 @@
+using Ccr.Databases.Contracts.Scanning;
+
 namespace Ccr.Resources.Xa;
 
 /// <summary>The changes to the session's settings that the text of statements, or of a routine, shows.</summary>
@@ -28,8 +30,14 @@ internal sealed class SettingEffects
     /// <summary>The text has a ROLLBACK, which may undo earlier changes and its own.</summary>
     public bool RollsBack { get; set; }
 
+    /// <summary>What else the text does that the commit depends on. <see cref="Add"/> leaves it out.</summary>
+    public CommitEffects Commit { get; set; }
+
+    public bool MayChange => Names.Count + Calls.Count > 0;
+
     public void Add(SettingEffects later)
     {
+        Locals.ExceptWith(later.Names);
         Names.UnionWith(later.Names);
         Locals.UnionWith(later.Locals);
         foreach ((string routine, HashSet<string> words) in later.Calls)

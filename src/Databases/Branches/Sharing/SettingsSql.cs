@@ -27,6 +27,9 @@ internal abstract partial class SettingsSql
     /// <summary>True if a rollback undoes a change.</summary>
     public virtual bool IsTransactional => false;
 
+    /// <summary>True if the driver resets a connection that is closed and opened again in one transaction.</summary>
+    public virtual bool ResetsAtClose => false;
+
     /// <summary>The settings that affect rights or results, and whose changes the server reports by itself.</summary>
     public virtual IReadOnlyList<string> ReportedNames => [];
 
@@ -49,8 +52,26 @@ internal abstract partial class SettingsSql
             }
         }
 
-        return effects;
+        return effects is null || IsOfOutbox(sql) ? null : effects;
     }
+
+    /// <summary>The routines that a query, CALL or DO may call.</summary>
+    public static IEnumerable<string> RoutinesOf(SqlCursor statement) =>
+        IsCaller(statement) ? RoutinesIn(SqlScript.CodeOf(statement)) : [];
+
+    /// <summary>True for the statement that stores a message. It needs no setting, and no lasting lock.</summary>
+    public virtual bool IsOfOutbox(SqlScript sql) => false;
+
+    /// <summary>False for a setting that only limits or labels the work.</summary>
+    public virtual bool AffectsResults(string name) => true;
+
+    /// <summary>
+    /// Returns a value that changes with each write to a table with a deferred trigger, or null if there was none.
+    /// </summary>
+    /// <param name="session">The branch's session.</param>
+    /// <param name="areAllDeferred">Triggers count too that are not deferred by default.</param>
+    public virtual Task<object?> CountDeferredWritesAsync(SettingsSession session, bool areAllDeferred) =>
+        Task.FromResult<object?>(null);
 
     /// <summary>Asks the session how it reads a text. Null if the question would change the text's result.</summary>
     public abstract Task<SqlScanner?> AskScannerAsync(SettingsSession session, string sql);
@@ -140,9 +161,24 @@ internal abstract partial class SettingsSql
 
         for (SqlCursor statement = sql.First; !statement.IsAtEndOfText; statement.NextStatement())
         {
-            if (SqlVerbs.VerbOf(statement).IsAny("SELECT", "CALL", "DO", "WITH"))
+            if (IsCaller(statement))
             {
                 FindCalls(SqlScript.CodeOf(statement), parameters, ref effects);
+            }
+        }
+    }
+
+    private static bool IsCaller(SqlCursor statement) =>
+        SqlVerbs.VerbOf(statement).IsAny("SELECT", "CALL", "DO", "WITH");
+
+    private static IEnumerable<string> RoutinesIn(IEnumerable<SqlCursor> tokens)
+    {
+        foreach (SqlCursor token in tokens)
+        {
+            if (token.Is("(") && token.Before is { IsName: true } name && !Keywords.Contains(name.Text)
+                && name.Value is [_, ..] routine)
+            {
+                yield return routine;
             }
         }
     }
@@ -151,13 +187,9 @@ internal abstract partial class SettingsSql
         IEnumerable<SqlCursor> tokens, DbParameterCollection? parameters, ref SettingEffects? effects)
     {
         string[]? words = null;
-        foreach (SqlCursor token in tokens)
+        foreach (string routine in RoutinesIn(tokens))
         {
-            if (token.Is("(") && token.Before is { IsName: true } name && !Keywords.Contains(name.Text)
-                && name.Value is [_, ..] routine)
-            {
-                (effects ??= new()).AddCall(routine, words ??= [.. WordsOf(tokens, parameters)]);
-            }
+            (effects ??= new()).AddCall(routine, words ??= [.. WordsOf(tokens, parameters)]);
         }
     }
 

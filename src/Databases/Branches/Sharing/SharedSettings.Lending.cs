@@ -1,5 +1,6 @@
 using System.Data.Common;
 using Ccr.Protocol.Messages;
+using Values = System.Collections.Generic.Dictionary<string, object?>;
 
 namespace Ccr.Resources.Xa;
 
@@ -19,13 +20,9 @@ internal sealed partial class SharedSettings
             _borrowed.Inherited.Clear();
         }
 
-        bool mustRead = _lastEffects is { Names.Count: > 0 } || _borrowed.Settings.Own.Count > 0
-            || (_borrowed.NextSession is not null && !isSecond)
-            || (_applied is null && DriverInternals.HasInitializer(branch.Where.Source))
-            || ((isSecond || _borrowed.WasShared) && !DriverTraits.HasFailed(branch.Inner));
-        if ((mustRead || _lastEffects is not null) && DriverTraits.IsExecuting(branch.Inner) != true)
+        if (DriverTraits.IsExecuting(branch.Inner) != true && !DriverTraits.HasFailed(branch.Inner))
         {
-            Blocking.Run(SwitchAsync(_borrowed.Settings, null, mustRead, SessionOf(blocks: true, default)));
+            Blocking.Run(SwitchToBorrowedAsync(_borrowed, isSecond, SessionOf(blocks: true, default)));
         }
 
         FindReportedChange(_borrowed);
@@ -34,6 +31,8 @@ internal sealed partial class SharedSettings
             _borrowed.ThrowIfChanged(branch.Database);
         }
 
+        _marks.Start();
+        Works(_borrowed.Settings);
         _borrowed.Inherit(SetByConnections, _applied);
         _borrowed.Add(copy);
     }
@@ -42,6 +41,52 @@ internal sealed partial class SharedSettings
     public ValueTask<bool> CheckBorrowedAsync(CancellationToken cancel) => _borrowed is { WasShared: true }
         ? SwitchAsync(_borrowed.Settings, null, isCertain: true, SessionOf(blocks: false, cancel))
         : default;
+
+    /// <summary>A first one works for the last connection, unless that was closed. It then has the defaults.</summary>
+    private async ValueTask<bool> SwitchToBorrowedAsync(
+        BorrowedSettings borrowed, bool isSecond, SettingsSession session)
+    {
+        bool mustRead = isSecond || IsTracking || borrowed.MayHaveChanged
+            || DriverInternals.HasInitializer(branch.Where.Source)
+            || (MayHitTriggersOfOthers(borrowed.Settings)
+                && (await sql.CatalogAsync(branch.Where, session).ConfigureAwait(false)).HasDeferrableTriggers);
+        if (mustRead || _lastEffects is not null)
+        {
+            ConnectionSettings next =
+                isSecond ? borrowed.Settings : _current is { HasEnded: false } ? _current : _managed;
+            await SwitchAsync(next, null, mustRead, session, isBoundary: true).ConfigureAwait(false);
+            _last = borrowed.Settings;
+        }
+
+        return true;
+    }
+
+    private async Task RestoreBorrowedAsync(BorrowedSettings borrowed, Values actual, SettingsSession session)
+    {
+        borrowed.Inherit(SetByConnections, actual);
+        Values wanted = actual.ToDictionary(one => one.Key, one =>
+            borrowed.Settings.TryGet(one.Key, out object? value) || borrowed.Inherited.TryGetValue(one.Key, out value)
+                ? value
+                : one.Value);
+        await WriteAsync(wanted, actual, session).ConfigureAwait(false);
+
+        // The last statement may have been meant for the borrowed connection too, so it must not be undone silently.
+        borrowed.ThrowIfOverwritten(
+            Array.FindAll(Differences(wanted, actual), name => !borrowed.Settings.Has(name)), branch.Database);
+    }
+
+    /// <summary>Tracks the settings whose change the server has reported, so that others get the old value.</summary>
+    private void TrackReportedChanges()
+    {
+        foreach ((string reported, string? before) in _borrowed is { MayHaveChanged: true } ? _borrowed.Reported : [])
+        {
+            string name = reported.ToLowerInvariant();
+            if (before != DriverTraits.ParameterOf(branch.Inner, reported) && Initial.TryAdd(name, before))
+            {
+                (_applied ??= [])[name] = before;
+            }
+        }
+    }
 
     /// <summary>Called after the session was read.</summary>
     /// <param name="borrowed">The connections that may have changed the session.</param>

@@ -1,3 +1,4 @@
+using Ccr.Databases.Branches.Sharing;
 using Values = System.Collections.Generic.Dictionary<string, object?>;
 
 namespace Ccr.Resources.Xa;
@@ -5,56 +6,72 @@ namespace Ccr.Resources.Xa;
 /// <content>Reads the settings of the last connection, and restores those of the next.</content>
 internal sealed partial class SharedSettings
 {
-    /// <summary>
-    /// The session that has a setting whose name Ccr could not find. While it is set, no other session can be restored.
-    /// </summary>
-    private Values? _withUnknown;
+    /// <summary>The connection that has a setting whose name Ccr could not find. It keeps the session.</summary>
+    private ConnectionSettings? _withUnknown;
 
     /// <param name="next">The connection that gets the session.</param>
     /// <param name="effects">The effects of that connection's statement.</param>
-    /// <param name="isCertain">
-    /// False if the only reason for the switch is the call of a routine that may change settings.
-    /// </param>
+    /// <param name="isCertain">False if the catalog may show that the switch is needless.</param>
     /// <param name="session">The branch's session.</param>
+    /// <param name="isBoundary">The last changes must be recorded, even if the connection stays the same.</param>
     private async ValueTask<bool> SwitchAsync(
-        ConnectionSettings next, SettingEffects? effects, bool isCertain, SettingsSession session)
+        ConnectionSettings next, SettingEffects? effects, bool isCertain, SettingsSession session,
+        bool isBoundary = false)
     {
         SettingsCatalog catalog = await sql.CatalogAsync(branch.Where, session).ConfigureAwait(false);
-        SettingEffects? called = catalog.Follow(_lastEffects?.Calls ?? []);
         SettingEffects? setters = catalog.Follow(effects?.Calls ?? []), calling = HasOwnDefaults ? setters : null;
-        if (!isCertain && calling is null && (called is null || next == _last))
+        bool goesOn = next == _last && !isBoundary;
+        if (!isCertain && calling is null && (goesOn || catalog.Follow(_lastEffects?.Calls ?? []) is null)
+            && !(catalog.HasDeferrableTriggers && (setters is not null || effects is { Names.Count: > 0 })
+                && MayHitTriggersOfOthers(next)))
         {
-            _lastEffects = next == _last ? _lastEffects : null;
+            _lastEffects = goesOn ? _lastEffects : null;
             Executes(next, effects, callsSetter: setters is not null);
             return false;
         }
 
-        (string[] byCalls, bool isComplete) = await NamesOfAsync(called, catalog, session).ConfigureAwait(false);
         (string[] byNextCalls, _) = await NamesOfAsync(calling, catalog, session).ConfigureAwait(false);
-        string[] changed = [.. _lastEffects?.Names ?? [], .. byCalls];
-        string[] names =
-        [
-            .. Initial.Keys.Union(catalog.Names).Union(changed).Union(byNextCalls)
-                .Union(effects?.Names ?? []).Union(effects?.Reads ?? []),
-        ];
-        Values actual = await RecordAsync(names, changed, IsLocal, session).ConfigureAwait(false);
-        if (!isComplete && _last?.Session is not null && !actual.Any(IsCustomValue))
-        {
-            _withUnknown = _current;
-        }
-
-        (_last, _lastEffects, _applied) = (null, null, actual); // after a failure, no connection owns the values
+        string[] further = [.. byNextCalls, .. effects?.Names ?? [], .. effects?.Reads ?? []];
+        Values actual = await RecordLastAsync(session, further).ConfigureAwait(false);
         await RestoreAsync(next, actual, IsMadeNext, session).ConfigureAwait(false);
-        _current = next.Session ?? _current;
         Executes(next, effects, callsSetter: setters is not null);
         return true;
+
+        bool IsMadeNext(string name) => effects?.Names.Contains(name) == true || setters?.Names.Contains(name) == true;
+    }
+
+    /// <summary>Records what the last connection has changed. The session then belongs to no connection.</summary>
+    /// <param name="session">The branch's session.</param>
+    /// <param name="further">Settings that are tracked from now on.</param>
+    private async Task<Values> RecordLastAsync(SettingsSession session, string[]? further = null)
+    {
+        SettingsCatalog catalog = await sql.CatalogAsync(branch.Where, session).ConfigureAwait(false);
+        SettingEffects? called = catalog.Follow(_lastEffects?.Calls ?? []);
+        (string[] byCalls, bool isComplete) = await NamesOfAsync(called, catalog, session).ConfigureAwait(false);
+        string[] changed = [.. _lastEffects?.Names ?? [], .. byCalls];
+        TrackReportedChanges();
+        string[] names = [.. Initial.Keys.Union(catalog.Names).Union(changed).Union(further ?? [])];
+        Values actual = await RecordAsync(names, changed, IsLocal, session).ConfigureAwait(false);
+        if (!isComplete && _last is { IsBorrowed: false } && _last != _managed && !actual.Any(IsCustomValue))
+        {
+            _withUnknown = _last;
+        }
+
+        if (catalog.HasDeferrableTriggers && (_worker is not null || _borrowed is not null))
+        {
+            await Deferred.NoteAsync(_last, actual, session).ConfigureAwait(false);
+        }
+
+        _marks.Start();
+        (_worker, _hasOtherWorker) = (null, false);
+        (_last, _lastEffects, _applied) = (null, null, actual); // after a failure, no connection owns the values
+        return actual;
 
         bool IsLocal(string name) =>
             _lastEffects?.Locals.Contains(name) == true || called?.Locals.Contains(name) == true
             || (called?.Names.Contains(name) == false && byCalls.Contains(name)
-                && called.Locals.Concat(_lastEffects!.Locals).Contains(SettingEffects.Computed));
-
-        bool IsMadeNext(string name) => effects?.Names.Contains(name) == true || setters?.Names.Contains(name) == true;
+                && called.Locals.Concat(_lastEffects!.Locals).Contains(SettingEffects.Computed))
+            || (!changed.Contains(name) && _last!.Own.Locals.ContainsKey(name)); // a savepoint has brought it back
 
         // The computed name may also be one that the schema reads.
         bool IsCustomValue(KeyValuePair<string, object?> one) => one.Value is not (null or "")
@@ -75,7 +92,13 @@ internal sealed partial class SharedSettings
     private async Task RestoreAsync(
         ConnectionSettings next, Values actual, Func<string, bool> isMadeNext, SettingsSession session)
     {
-        if (next.Session is not null && _withUnknown is not null && next.Session != _withUnknown)
+        if (next.IsBorrowed)
+        {
+            await RestoreBorrowedAsync(_borrowed!, actual, session).ConfigureAwait(false);
+            return;
+        }
+
+        if (_withUnknown is not null && next != _withUnknown)
         {
             throw new InvalidOperationException(
                 $"Another connection to {branch.Database} has changed a setting with a computed name, in the session "
@@ -83,36 +106,36 @@ internal sealed partial class SharedSettings
                 + "parameter, or set it for all connections with the one from OpenAsync.");
         }
 
-        string[] names = [.. actual.Keys];
-        Values values = next.Session ?? actual;
-        BorrowedSettings? borrowed = next == _borrowed?.Settings ? _borrowed : null;
-        borrowed?.Inherit(SetByConnections, actual);
-        Values wanted = names.ToDictionary(name => name, name =>
-            next.Own.TryGetValue(name, out object? value) || borrowed?.Inherited.TryGetValue(name, out value) == true
-            || values.TryGetValue(name, out value)
+        Values wanted = actual.Keys.ToDictionary(name => name, name =>
+            next.TryGet(name, out object? value) || _managed.TryGet(name, out value)
+            || next.Found.TryGetValue(name, out value)
                 ? value
                 : Initial[name]);
-        _inherited?.Apply(next, wanted, name => !next.Own.ContainsKey(name) && !isMadeNext(name), HasProgramsDefault);
-        if (Array.FindAll(names, name => !Equals(wanted[name], actual[name])) is [_, ..] different)
+        _inherited?.Apply(next, wanted, isMadeNext, HasProgramsDefault);
+        _borrowed?.ThrowIfOverwritten(Differences(wanted, actual), branch.Database);
+        await WriteAsync(wanted, actual, session).ConfigureAwait(false);
+    }
+
+    private static string[] Differences(Values wanted, Values actual) =>
+        [.. actual.Keys.Where(name => !Equals(wanted[name], actual[name]))];
+
+    private async Task WriteAsync(Values wanted, Values actual, SettingsSession session)
+    {
+        if (Differences(wanted, actual) is not [_, ..] different)
         {
-            if (borrowed is null)
-            {
-                _borrowed?.ThrowIfOverwritten(different, branch.Database);
-            }
+            return;
+        }
 
-            await sql.WriteAsync(session, different, wanted).ConfigureAwait(false);
-            _applied = different.Any(name => wanted[name] is null)
-                ? await ReadAsync(session, names).ConfigureAwait(false)
-                : wanted;
-
-            // The last statement may have been meant for the borrowed connection too, so it must not be undone
-            // silently.
-            borrowed?.ThrowIfOverwritten(
-                Array.FindAll(different, name => !next.Own.ContainsKey(name)), branch.Database);
+        await sql.WriteAsync(session, different, wanted).ConfigureAwait(false);
+        string[] reset = Array.FindAll(different, name => wanted[name] is null);
+        _applied = reset is [] ? wanted : await ReadAsync(session, [.. wanted.Keys]).ConfigureAwait(false);
+        foreach (string name in reset)
+        {
+            Initial[name] ??= _applied[name];
         }
     }
 
-    private bool HasProgramsDefault(string name) => _managed.Own.ContainsKey(name)
+    private bool HasProgramsDefault(string name) => _managed.Has(name)
         || (DriverInternals.HasInitializer(branch.Where.Source)
             && Initial[name] is not (null or "" or "none" or "\"$user\", public"));
 
@@ -127,7 +150,7 @@ internal sealed partial class SharedSettings
         borrowed?.MayHaveChanged = borrowed.IsInUse;
         Values actual = await ReadAsync(session, names).ConfigureAwait(false);
         string[] unseen = [.. names.Except(Initial.Keys).Except(changed)];
-        object?[] nonDefault = borrowed is not null && unseen is [_, ..]
+        object?[] nonDefault = _borrowed is not null && unseen is [_, ..]
             ? await sql.FindChangedAsync(session, unseen).ConfigureAwait(false)
             : [];
         string? byBorrowed = null;
@@ -135,11 +158,11 @@ internal sealed partial class SharedSettings
         {
             bool differs =
                 _applied is not null && _applied.TryGetValue(name, out object? before) && !Equals(before, value);
-            if (borrowed is not null && !changed.Contains(name) && (differs || nonDefault.Contains(name)))
+            if (!changed.Contains(name) && ((borrowed is not null && differs) || nonDefault.Contains(name)))
             {
                 Initial.TryAdd(byBorrowed = name, null);
-                borrowed.Settings.Own[name] = value;
-                (_inherited ??= new(branch)).Add(borrowed.Settings, name, value, isLocal: false);
+                Change(_borrowed!.Settings, _borrowed.Settings.Own.With(name, value ?? DBNull.Value));
+                Inherited.Add(_borrowed.Settings, name, value, isLocal: false);
             }
             else
             {
@@ -156,42 +179,51 @@ internal sealed partial class SharedSettings
             ThrowIfShared(borrowed, byBorrowed);
         }
 
-        _borrowed?.PassOn();
+        _borrowed?.ForgetDisposed();
         return actual;
     }
 
     private void Record(string name, object? value, bool isChanged, Func<string, bool> isLocal)
     {
         bool isNew = Initial.TryAdd(name, HasOtherDefaults && !isChanged ? value : null);
-        if (_last is null)
+        if (_last is null || !isChanged)
         {
+            if (isNew && _last is not null)
+            {
+                _last.Found[name] = value;
+            }
+
             return;
         }
 
-        if (isChanged)
+        bool endsWithOwn = isLocal(name) && _marks.HasOneOf(_last, mustHaveStarted: true);
+        object own = value ?? DBNull.Value;
+        Change(_last, endsWithOwn ? _last.Own.WithLocal(name, own) : _last.Own.With(name, own));
+        if (_last == _managed)
         {
-            _last.Own[name] = value;
-            if (_last.Session is not null)
-            {
-                SetByConnections.Add(name);
-                (_inherited ??= new(branch)).Add(_last, name, value, isLocal(name));
-            }
+            SetByConnections.Remove(name);
+            _borrowed?.Inherited.Remove(name);
+        }
+        else
+        {
+            SetByConnections.Add(name);
         }
 
-        if (_last == _managed && isChanged)
+        if (!endsWithOwn && _last == _managed)
         {
-            Initial[name] = value;
-            SetByConnections.Remove(name);
             _inherited?.Remove(name);
-            _borrowed?.Inherited.Remove(name);
-            lock (Idle)
-            {
-                Sessions.ForEach(other => other.Remove(name));
-            }
         }
-        else if ((_last.Session is not null || isNew) && (isChanged || _inherited?.Has(name) != true))
+        else if (!endsWithOwn)
         {
-            _current?[name] = value;
+            Inherited.Add(_last, name, value, isLocal(name));
         }
+    }
+
+    /// <summary>Changes a connection's record. Call it before the change of the inherited values.</summary>
+    private void Change(ConnectionSettings connection, OwnSettings<object> changed)
+    {
+        var before = (connection.Own, Inherited.All);
+        _marks.OnRollBack(() => (connection.Own, Inherited.All) = before);
+        connection.Own = changed;
     }
 }

@@ -86,6 +86,10 @@ internal static class DriverTraits
     internal static bool HasBegun(DbConnection connection) =>
         StatusOf(NpgsqlNames.Connector.ValueOf(connection)) == NpgsqlNames.InTransaction.Name;
 
+    /// <summary>True if Npgsql still holds BEGIN back, because no statement has followed it.</summary>
+    internal static bool IsBeginPending(DbConnection connection) =>
+        StatusOf(NpgsqlNames.Connector.ValueOf(connection)) == NpgsqlNames.Pending.Name;
+
     /// <summary>True if a statement has failed in the open transaction. Only Npgsql says so.</summary>
     internal static bool HasFailed(DbConnection connection) =>
         IsFailedSession(NpgsqlNames.Connector.ValueOf(connection));

@@ -26,6 +26,12 @@ internal sealed class SessionHints
         set => _readsSettings = value;
     }
 
+    /// <summary>True once a library has borrowed a session. From then on each branch is guarded for that.</summary>
+    public bool IsLent { get; set; }
+
+    /// <summary>True from a failure that a setting of the server may have caused, until that is ruled out.</summary>
+    public bool HasFailedToPrepare { get; set; }
+
     /// <summary>Null if the database's engine needs none.</summary>
     public IBranchGuard? Guard { get; set; }
 }

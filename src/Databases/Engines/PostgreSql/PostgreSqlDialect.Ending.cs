@@ -1,3 +1,4 @@
+using System.Data;
 using System.Data.Common;
 using Ccr.Databases.Contracts.Scanning;
 using Ccr.Databases.Engines.PostgreSql;
@@ -18,6 +19,12 @@ public sealed partial class PostgreSqlDialect
     private const string TransactionMark =
         "SELECT pg_catalog.encode(pg_catalog.timestamptz_send(pg_catalog.transaction_timestamp()), 'hex')";
 
+    private const string ReadOnlyDefault = "default_transaction_read_only", AllowWrites = $"RESET {ReadOnlyDefault}";
+
+    /// <summary>A session that is read-only by itself must stay so.</summary>
+    private const string ForbidWrites = $"SELECT pg_catalog.set_config('{ReadOnlyDefault}', 'on', false) "
+        + "WHERE NOT pg_catalog.current_setting('transaction_read_only')::boolean";
+
     SqlScanner[] ISessionDialect.ScannersFor(string sql, DbConnection? session)
     {
         if (!sql.Contains('\\', StringComparison.Ordinal))
@@ -37,6 +44,33 @@ public sealed partial class PostgreSqlDialect
 
     internal override ValueTask<string?> RemoveGuardsAsync(DbConnection connection, CancellationToken cancel) =>
         MarkAfterAsync(connection, "CLOSE ALL", blocks: false, cancel);
+
+    /// <summary>
+    /// The session becomes read-only before BEGIN, and the transaction takes that back for itself. So the session can
+    /// write again after a commit or PREPARE, but not after a rollback.
+    /// </summary>
+    internal override async ValueTask<(DbTransaction? Transaction, bool IsGuarded)> BeginGuardedAsync(
+        DbConnection connection, string branch, IsolationLevel isolation, string? tag, CancellationToken cancel)
+    {
+        bool isGuarded = await Sql.ScalarAsync(connection, ForbidWrites, cancel).ConfigureAwait(false) is not null;
+        DbTransaction? own = await BeginTaggedAsync(connection, branch, isolation, BranchMode.ReadWrite, tag, cancel)
+            .ConfigureAwait(false);
+        foreach (string statement in isGuarded ? ["SET TRANSACTION READ WRITE", AllowWrites] : (string[])[])
+        {
+            if (!DriverTraits.TrySendWithNext(connection, statement, hasRows: false))
+            {
+                await Sql.ExecuteAsync(connection, statement, cancel).ConfigureAwait(false);
+            }
+        }
+
+        return (own, isGuarded);
+    }
+
+    /// <summary>PostgreSQL 14 and later report the setting, so a commit needs no statement there.</summary>
+    internal override Task<bool> AllowWritesAsync(DbConnection connection) =>
+        DriverTraits.ParameterOf(connection, ReadOnlyDefault) == "off"
+            ? Task.FromResult(true)
+            : Sql.TryExecuteAsync(connection, AllowWrites);
 
     internal override async Task ResetSessionAsync(DbConnection connection) =>
         await SenderFor(connection)

@@ -9,6 +9,10 @@ public sealed partial class PostgreSqlDialect
     private const string StandbysFirst = "on standbys first, because they stop replicating if the primary's value is "
         + "higher";
 
+    private const string PrepareIsOff = "PostgreSQL has prepared transactions switched off. Set "
+        + "max_prepared_transactions to at least the number of connections in distributed transactions, then restart "
+        + $"it; {StandbysFirst}.";
+
     private const string UseManagedWork =
         "Do it outside the transaction, or in a transaction that has only this branch.";
 
@@ -86,6 +90,12 @@ public sealed partial class PostgreSqlDialect
         ? new(RefusalCode.AssociationLost, ConnectFailure.TextOf(Product, exception))
         : new(RefusalCode.AssociationLost, $"PostgreSQL's response was lost: {exception.Message}");
 
+    internal override bool MayForbidPrepare(Exception? error) => error is DbException { SqlState: "55000" };
+
+    internal override async Task<string?> WhyNoPrepareAsync(DbConnection connection, CancellationToken cancel) =>
+        await Sql.ScalarAsync(connection, "SELECT current_setting('max_prepared_transactions')", cancel)
+            .ConfigureAwait(false) is "0" ? PrepareIsOff : null;
+
     private static string UnpreparableMessage(DbException e) =>
         Array.Find(Unpreparable, one => Says(e, one.Word)).Sentence ?? (Says(e, "another database")
             ? $"The prepared transaction belongs to another database of this cluster ({e.Message}). Finish it over a "
@@ -93,8 +103,7 @@ public sealed partial class PostgreSqlDialect
             : $"PostgreSQL does not support this in a transaction that is to be prepared: {e.Message}");
 
     private static string NotInState(DbException e) => Says(e, "disabled")
-        ? "PostgreSQL has prepared transactions switched off. Set max_prepared_transactions to at least the number of "
-            + $"connections in distributed transactions, then restart it; {StandbysFirst}."
+        ? PrepareIsOff
         : Says(e, "busy")
         ? "Another session is finishing the prepared transaction right now. Try again."
         : $"PostgreSQL cannot do this in its current state: {e.Message}";

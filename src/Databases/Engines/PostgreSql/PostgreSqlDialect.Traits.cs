@@ -1,5 +1,7 @@
 using System.Data;
 using System.Data.Common;
+using Ccr.Databases.Contracts;
+using Ccr.Databases.Engines.PostgreSql;
 
 namespace Ccr.Resources.Xa;
 
@@ -25,6 +27,8 @@ public sealed partial class PostgreSqlDialect
         """;
 
     private const string NoStatement = "26000"; // prepared in this session
+
+    internal override AdvisoryLockSql AdvisoryLocks => LockSql.All;
 
     /// <inheritdoc/>
     public override bool CanDecide => true;

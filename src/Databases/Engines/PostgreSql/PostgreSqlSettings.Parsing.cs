@@ -14,6 +14,12 @@ internal sealed partial class PostgreSqlSettings
     /// <inheritdoc/>
     protected override void FindChanges(SqlScript sql, DbParameterCollection? parameters, ref SettingEffects? effects)
     {
+        if (CommitEffectReader.MayBeIn(sql.Text)
+            && CommitEffectsOf(sql, isBody: parameters is null) is var commit and not CommitEffects.None)
+        {
+            (effects ??= new()).Commit |= commit;
+        }
+
         if (!sql.MayHave("SET"))
         {
             return;
@@ -44,6 +50,11 @@ internal sealed partial class PostgreSqlSettings
             }
         }
     }
+
+    private static CommitEffects CommitEffectsOf(SqlScript sql, bool isBody) => isBody
+        ? CommitEffectReader.OfCode(sql.TokensOfBody())
+        : sql.Statements().Select(CommitEffectReader.OfStatement)
+            .Aggregate(CommitEffects.None, (all, one) => all | one);
 
     private static void FindInQuery(SqlCursor statement, DbParameterCollection parameters, ref SettingEffects? effects)
     {
@@ -146,6 +157,7 @@ internal sealed partial class PostgreSqlSettings
         else
         {
             effects.Lasting.Add(lasting with { Names = [name] });
+            _ = lasting.Sql is not null && effects.Locals.Remove(name); // an unconditional SET ends a local value
         }
     }
 

@@ -12,7 +12,7 @@ internal sealed partial class PostgreSqlSettings : SettingsSql
     /// No catalog lists custom settings. Those that matter are named in functions, policies, views and defaults, after
     /// SET or as a call's first argument. The function IDs are those of current_setting and of the user's functions.
     /// A body in BEGIN ATOMIC or RETURN has no source text. The setters are the routines that may change a setting,
-    /// and their callers.
+    /// take an advisory lock or notify, and their callers.
     /// </summary>
     private const string Catalog = """
         WITH RECURSIVE routines (name, code) AS (
@@ -21,8 +21,8 @@ internal sealed partial class PostgreSqlSettings : SettingsSql
         calls (name, called) AS MATERIALIZED (
             SELECT DISTINCT name, (regexp_matches(code, '([[:alnum:]_$]+)"?[[:space:]]*[(]', 'g'))[1] FROM routines),
         setters (name) AS (
-            SELECT name FROM routines WHERE code ~ ('set_config|(^|[;''$]|[*]/|--[[:print:]]*|begin|then|else|loop)'
-                '[[:space:]]*(re)?set[[:space:]]')
+            SELECT name FROM routines WHERE code ~ ('set_config|advisory_|notify|'
+                '(^|[;''$]|[*]/|--[[:print:]]*|begin|then|else|loop)[[:space:]]*(re)?set[[:space:]]')
             UNION SELECT c.name FROM calls c JOIN setters s ON c.called = s.name)
         SELECT DISTINCT 'word', lower((regexp_matches(code,
             '(?:[(][[:space:]]*''+|set[[:space:]]+(?:local |session )?"?(?=[[:alnum:]_]+[.]))'
@@ -38,6 +38,21 @@ internal sealed partial class PostgreSqlSettings : SettingsSql
         UNION ALL SELECT 'setting', lower(name), '' FROM pg_catalog.pg_settings
             WHERE context = 'user' AND name NOT LIKE 'transaction%'
         UNION ALL SELECT 'routine', name, code FROM routines WHERE name IN (SELECT name FROM setters)
+        UNION ALL SELECT 'deferrable', '', '' WHERE EXISTS (
+            SELECT FROM pg_catalog.pg_trigger WHERE tgdeferrable AND tgfoid >= 16384)
+        """;
+
+    /// <summary>
+    /// The counters may include earlier transactions of the session, so only tables with a writer's lock count. Without
+    /// counters, each reading differs.
+    /// </summary>
+    private const string DeferredWrites = """
+        SELECT (sum(pg_stat_get_xact_tuples_inserted(relation) + pg_stat_get_xact_tuples_updated(relation)
+                + pg_stat_get_xact_tuples_deleted(relation))
+            + CASE WHEN current_setting('track_counts')::boolean THEN 0 ELSE random() END)::text
+        FROM pg_catalog.pg_locks WHERE pid = pg_backend_pid() AND mode = 'RowExclusiveLock' AND relation IN (
+            SELECT tgrelid FROM pg_catalog.pg_trigger
+            WHERE tgdeferrable AND tgfoid >= 16384 AND tgenabled <> 'D' AND (tginitdeferred OR @ccr_0))
         """;
 
     /// <summary>
@@ -62,7 +77,22 @@ internal sealed partial class PostgreSqlSettings : SettingsSql
     public override bool IsTransactional => true;
 
     /// <inheritdoc/>
+    public override bool ResetsAtClose => true;
+
+    /// <inheritdoc/>
     public override IReadOnlyList<string> ReportedNames { get; } = [User, "TimeZone", "DateStyle", "IntervalStyle"];
+
+    /// <inheritdoc/>
+    public override bool IsOfOutbox(SqlScript sql) =>
+        sql.Text.Contains("INSERT INTO ccr.outbox ", StringComparison.Ordinal);
+
+    /// <inheritdoc/>
+    public override bool AffectsResults(string name) => IsCustom(name) || !(name == "application_name"
+        || name.EndsWith("_timeout", StringComparison.Ordinal) || name.EndsWith("_mem", StringComparison.Ordinal));
+
+    /// <inheritdoc/>
+    public override async Task<object?> CountDeferredWritesAsync(SettingsSession session, bool areAllDeferred) =>
+        (await session.QueryAsync(DeferredWrites, areAllDeferred).ConfigureAwait(false))[0];
 
     /// <inheritdoc/>
     public override async Task<SqlScanner?> AskScannerAsync(SettingsSession session, string sql) =>
@@ -139,6 +169,9 @@ internal sealed partial class PostgreSqlSettings : SettingsSql
             [Path, Role, .. custom], [.. rows["setting"].Select(row => row.Name)],
             rows["routine"].ToLookup(
                 row => row.Name, row => EffectsOfRoutine(new(row.Code, PostgreSqlScanner.Of(hasStandardStrings: true))),
-                StringComparer.OrdinalIgnoreCase));
+                StringComparer.OrdinalIgnoreCase))
+        {
+            HasDeferrableTriggers = rows.Contains("deferrable"),
+        };
     }
 }

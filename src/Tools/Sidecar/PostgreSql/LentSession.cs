@@ -3,8 +3,10 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Ccr.Client;
 using Ccr.Databases.Contracts.Scanning;
+using Ccr.Databases.Engines.PostgreSql;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
+using Ccr.Sidecar.PostgreSql;
 using Npgsql;
 
 namespace Ccr.Sidecar;
@@ -42,6 +44,7 @@ internal sealed class LentSession
             connection.Branch.Where.Sessions.Pins)
         {
             HasSnapshot = hasSnapshot,
+            NoteEffects = connection.Branch.Effects!.Note,
             ChangeLevel = level =>
             {
                 connection.Branch.Level = level;
@@ -49,6 +52,7 @@ internal sealed class LentSession
             },
         };
         (connection.FinalStatement, connection.RollbackStatement) = (Shared.BeforeCommit, Shared.BeforeRollback());
+        connection.Statements.Triggers = new DeferredTriggers(connection.Branch, Shared);
 
         // Npgsql would clean the session only at its next use. A retry must not meet the locks of a rollback.
         connection.Releasing += released => Shared.HasLocks ? released.QueryAsync(LockSql.Release) : Task.CompletedTask;

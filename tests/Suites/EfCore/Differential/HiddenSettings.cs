@@ -85,8 +85,7 @@ internal static class HiddenSettings
     }
 
     [Scenario("- - orders(sales=)")]
-    [Differs("- north orders(sales=)", DiffersAttribute.Tenants, "Npgsql 11 resets them")]
-    public static async Task OpenNpgsql_passes_its_settings_to_the_next_connection_only(Shop shop)
+    public static async Task OpenNpgsql_passes_no_setting_on(Shop shop)
     {
         await shop.StartAsync();
         using TransactionScope scope = Shop.Scope();

@@ -82,8 +82,8 @@ internal static class Tenancy
     }
 
     [Scenario("orders(north.sales= sales=1,2 south.sales=)")]
-    [Differs("orders(north.sales=1 sales=2 south.sales=)", DiffersAttribute.Tenants, "Npgsql 11 resets them")]
-    public static async Task A_closed_connection_passes_its_settings_on_until_the_scope_ends(Shop shop)
+    [Differs("orders(north.sales=1 sales=2 south.sales=)", DiffersAttribute.Tenants, "for the whole transaction")]
+    public static async Task A_closed_connections_local_setting_lasts_until_the_scope_ends(Shop shop)
     {
         await shop.StartAsync();
         await shop.RunAsync(Schemas);
@@ -93,6 +93,18 @@ internal static class Tenancy
             await shop.Orders().SellAsync(1);
         });
         await Shop.CommitAsync(() => shop.Orders().SellAsync(2));
+    }
+
+    [Scenario("orders(north.sales= sales=1 south.sales=)")]
+    public static async Task A_closed_connection_passes_no_other_setting_on(Shop shop)
+    {
+        await shop.StartAsync();
+        await shop.RunAsync(Schemas);
+        await Shop.CommitAsync(async () =>
+        {
+            await shop.Orders().RunAsync("SET search_path = north");
+            await shop.Orders().SellAsync(1);
+        });
     }
 
     /// <summary>Three open connections change and read settings in a random order.</summary>

@@ -36,20 +36,51 @@ public sealed class CommitStepTests(World world, ITestOutputHelper output) : Rep
     }
 
     [Fact]
-    public async Task Another_handlers_notification_and_a_database_with_foreign_tables_still_meet_PREPARE()
+    public async Task A_notification_and_a_database_with_foreign_tables_still_meet_PREPARE()
     {
         await StartBothAsync();
         await CallAsync("first", "SELECT 1");
 
-        Exception notified = await Assert.ThrowsAsync<CcrRolledBackException>(() => CallAsync("second", "NOTIFY a"));
+        await _server.ExecuteAsync("CREATE FUNCTION tell() RETURNS void RETURN pg_notify('a', '')", Depot);
+        foreach (string sql in (string[])["NOTIFY a", "SELECT pg_notify('a', '')", "SELECT tell()"])
+        {
+            Exception notified = await Assert.ThrowsAsync<CcrRolledBackException>(() => CallAsync("first", sql));
+            Assert.Contains("NOTIFY", notified.Message);
+        }
+
         await _server.ExecuteAsync(
             "CREATE FOREIGN DATA WRAPPER w; CREATE SERVER s FOREIGN DATA WRAPPER w; "
             + "CREATE FOREIGN TABLE far (id int) SERVER s",
             Depot);
         Exception foreign = await Assert.ThrowsAsync<CcrRolledBackException>(() => CallAsync("first", Unpreparable));
 
-        Assert.Contains("NOTIFY", notified.Message);
         Assert.Contains("snapshot", foreign.Message);
+    }
+
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task The_callers_advisory_lock_outlasts_the_services_commit()
+    {
+        using TcpProxy gate = new(_server.Port);
+        string slow = _server.TcpConnectionString(Depot, $"Port={gate.Port};SSL Mode=Disable");
+        _service = await StartServiceAsync(settings: [$"--ConnectionStrings:own={slow}"]);
+        _caller = await StartCallerAsync(Address);
+        Task isLate = gate.SwallowAsync("COMMIT PREPARED");
+
+        Task sale = CcrOf(_caller).RunAsync(async cancel =>
+        {
+            await (await CcrOf(_caller).OpenAsync("own", cancel)).ExecuteAsync("SELECT pg_advisory_xact_lock(7)");
+            (await ClientOf(_caller).PostAsync(new Uri(Address, "add/1"), null, cancel)).EnsureSuccessStatusCode();
+        });
+        await isLate.WaitAsync(Wait.Limit);
+        await Task.Delay(200);
+
+        Assert.Equal("false", await AskAsync(Shop, "SELECT pg_try_advisory_xact_lock(7)::text"));
+        gate.Open();
+        gate.Disconnect();
+        await sale;
+        Assert.Equal("true", await AskAsync(Shop, "SELECT pg_try_advisory_xact_lock(7)::text"));
+        await StopAsync(_service);
     }
 
     [Fact]

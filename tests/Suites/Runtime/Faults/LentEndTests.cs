@@ -59,6 +59,42 @@ public sealed class LentEndTests(Servers servers, ITestOutputHelper output) : Ho
     }
 
     [Theory]
+    [Trait("Category", "Long")]
+    [InlineData("ROLLBACK; INSERT INTO t VALUES (1)")]
+    [InlineData("ROLLBACK; BEGIN; INSERT INTO t VALUES (1); COMMIT")]
+    public async Task A_write_after_its_rollback_is_rejected_and_the_pools_session_can_write_again(string sql)
+    {
+        Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
+        await using CcrRuntime ccr =
+            await StartAsync([orders with { User = $"{orders.User};No Reset On Close=true" }, stock]);
+
+        foreach (bool hasWorked in (bool[])[false, true])
+        {
+            await Assert.ThrowsAnyAsync<Exception>(() => ccr.RunAsync(async cancel =>
+            {
+                await (hasWorked ? InsertAsync(await ccr.OpenAsync("orders", cancel), 1) : Task.CompletedTask);
+                await using NpgsqlConnection lent = ccr.OpenNpgsql("orders");
+                await ExecuteAsync(lent, sql);
+            }));
+            await AssertEndedAsync(1, isThere: false, orders);
+        }
+
+        await WriteAsync(ccr, 2, stock, orders);
+        await Assert.ThrowsAsync<IOException>(() => ccr.RunAsync(async cancel =>
+        {
+            await InsertAsync(await ccr.OpenAsync("orders", cancel), 1);
+            throw new IOException();
+        }));
+        await using (NpgsqlConnection outside = ccr.OpenNpgsql("orders"))
+        {
+            await InsertAsync(outside, 3);
+        }
+
+        await AssertEndedAsync(2, isThere: true, orders, stock);
+        await AssertEndedAsync(3, isThere: true, orders);
+    }
+
+    [Theory]
     [InlineData(false, "SELECT 1")]
     [InlineData(false, "COMMIT")]
     [InlineData(true, "COMMIT")]

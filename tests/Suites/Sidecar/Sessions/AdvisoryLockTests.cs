@@ -1,3 +1,4 @@
+using Ccr.Databases.Testing;
 using static Ccr.Sidecar.Tests.Frontend;
 
 namespace Ccr.Sidecar.Tests;
@@ -38,6 +39,34 @@ public sealed class AdvisoryLockTests(Servers servers) : SidecarTest(servers)
         Assert.Equal("committed", (await transaction.SendAsync("commit")).State);
         await Until.TrueAsync(
             async () => await IsFreeAsync("orders", key) && await IsFreeAsync("stock", key), "both locks are free");
+    }
+
+    [Theory]
+    [Trait("Category", "Long")]
+    [InlineData("SELECT pg_advisory_xact_lock(-7)")]
+    [InlineData($"{Lock}; {Unlock}")]
+    public async Task A_lock_outlasts_the_late_commit_of_another_database(string sql)
+    {
+        using TcpProxy gate = new(Servers.Second.Port);
+        await using SidecarProcess sidecar = await SidecarProcess.StartAsync(
+            "late", Servers.Setting("orders"), Servers.Setting("stock", $"Port={gate.Port};SSL Mode=Disable"));
+        using ProgramTransaction transaction = await ProgramTransaction.BeginAsync(sidecar);
+        using (RawDriver driver = await RawDriver.OpenAsync(transaction, "orders"))
+        {
+            await driver.QueryAsync(sql);
+        }
+
+        await transaction.InsertAsync("stock", Id);
+        Task isLate = gate.SwallowAsync("COMMIT PREPARED"), commit = transaction.SendAsync("commit");
+        await isLate.WaitAsync(Wait.Limit);
+
+        Assert.False(await IsFreeAsync("orders", "-7"));
+        gate.Open();
+        gate.Disconnect();
+        await commit;
+        await Until.TrueAsync(
+            async () => await IsFreeAsync("orders", "-7") && await Servers.IdsAsync("stock", Id) is [_],
+            "the transaction has ended");
     }
 
     [Fact]

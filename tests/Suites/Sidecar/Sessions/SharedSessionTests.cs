@@ -22,6 +22,41 @@ public sealed class SharedSessionTests(Servers servers) : SidecarTest(servers)
         Assert.Equal(reply.State == "committed" ? [Id] : [], await IdsAsync("orders", Id));
     }
 
+    [Theory]
+    [Trait("Category", "Long")]
+    [InlineData("north", "SET app.tenant = north; WRITE", "SET app.tenant = south; SELECT 1")]
+    [InlineData("north", "SELECT 1; SET app.tenant = north; WRITE; RESET app.tenant")]
+    [InlineData("", "SET app.tenant = north; WRITE", "SET app.tenant = south; WRITE")]
+    [InlineData("", "BEGIN; SET LOCAL app.tenant = north; WRITE; COMMIT")]
+    [InlineData("north", "BEGIN; SET LOCAL app.tenant = north; WRITE; SET CONSTRAINTS ALL IMMEDIATE; COMMIT")]
+    [InlineData("north,south", "SET CONSTRAINTS ALL IMMEDIATE; SET app.tenant = north; WRITE",
+        "SET app.tenant = south; WRITE")]
+    public async Task A_deferred_trigger_has_the_settings_of_its_write_or_the_commit_fails(
+        string tenants, params string[] connections)
+    {
+        await Servers.First.ExecuteAsync(
+            $"""
+            CREATE TABLE t{Id} (id int);
+            CREATE FUNCTION f{Id}() RETURNS trigger LANGUAGE plpgsql AS
+                $$ BEGIN INSERT INTO ledger VALUES ('{Id}' || current_setting('app.tenant')); RETURN NULL; END $$;
+            CREATE CONSTRAINT TRIGGER late AFTER INSERT ON t{Id} INITIALLY DEFERRED
+                FOR EACH ROW EXECUTE FUNCTION f{Id}()
+            """,
+            "orders");
+        using ProgramTransaction transaction = await ProgramTransaction.BeginAsync(Shop);
+        foreach (string statements in connections)
+        {
+            using RawDriver driver = await RawDriver.OpenAsync(transaction, "orders");
+            foreach (string sql in statements.Replace("WRITE", $"INSERT INTO t{Id} VALUES (1)").Split("; "))
+            {
+                Assert.DoesNotContain("E:", await driver.QueryAsync(sql), StringComparison.Ordinal);
+            }
+        }
+
+        Assert.Equal(tenants is "" ? "failed" : "committed", (await transaction.SendAsync("commit")).State);
+        Assert.Equal(tenants, string.Join(',', await IdsAsync("orders", Id)).Replace(Id, ""));
+    }
+
     [Fact]
     public async Task A_statement_that_waits_for_its_turn_is_not_dropped_from_a_commit()
     {

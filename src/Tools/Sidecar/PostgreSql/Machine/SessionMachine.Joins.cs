@@ -1,4 +1,5 @@
 using System.Text;
+using Ccr.Databases.Branches.Sharing;
 using Ccr.Databases.Engines.PostgreSql;
 
 namespace Ccr.Sidecar;
@@ -52,7 +53,7 @@ internal sealed partial class SessionMachine
         _isMovedByLogin = last._isMovedByLogin;
         (ToProgram, ToServer, _statements) = (last.ToProgram, last.ToServer, last._statements);
         (_parameters, _told, _startup) = (last._parameters, last._told, last._startup);
-        _settings = last.IsInOwnTransaction ? last._savepoints[0].Settings : last._settings with { Locals = [] };
+        _settings = last.IsInOwnTransaction ? last._savepoints[0].Settings : last._settings.Committed();
         (_session, _phase, _isGreeted, HasTurn) = (_start.Session, Phase.Open, true, IsHome);
         if (last.IsHome)
         {
@@ -245,7 +246,7 @@ internal sealed partial class SessionMachine
         public int Locks { get; set; }
 
         /// <summary>The state in which the connection has left it.</summary>
-        public DriverSettings? Settings { get; set; }
+        public OwnSettings<string>? Settings { get; set; }
 
         /// <inheritdoc cref="Settings"/>
         public Dictionary<string, string> Parameters { get; set; } = [];

@@ -1,3 +1,5 @@
+using Ccr.Databases.Branches.Sharing;
+
 namespace Ccr.Sidecar;
 
 /// <content>
@@ -10,7 +12,7 @@ internal sealed partial class SessionMachine
     private const string Undo = $"ROLLBACK TO {OwnName}", ReadOnly = "SET TRANSACTION READ ONLY";
 
     /// <summary>The driver's BEGIN and then its savepoints, each with the settings at that time.</summary>
-    private readonly List<(string? Name, DriverSettings Settings)> _savepoints = [];
+    private readonly List<(string? Name, OwnSettings<string> Settings)> _savepoints = [];
 
     /// <summary>A server would count the statements before BEGIN in the same pipeline to that transaction.</summary>
     private bool _hasWorkBeforeBegin;
@@ -88,7 +90,7 @@ internal sealed partial class SessionMachine
         ClosePortals();
         yield return Ask([.. close, .. UndoLocalSettings(), Release]);
         _savepoints.Clear();
-        (_settings, _exchange.HasExecuted, HasGoneOn) = (_settings with { Locals = [] }, false, true);
+        (_settings, _exchange.HasExecuted, HasGoneOn) = (_settings.Committed(), false, true);
     }
 
     private IEnumerable<Step> RollBackOwn()
@@ -104,7 +106,7 @@ internal sealed partial class SessionMachine
     {
         ClosePortals();
         yield return Ask(UndoLocalSettings());
-        _settings = _settings with { Locals = [] };
+        _settings = _settings.Committed();
     }
 
     private void ClosePortals()

@@ -1,5 +1,5 @@
-using System.Collections.Immutable;
 using System.Text;
+using Ccr.Databases.Branches.Sharing;
 using Ccr.Databases.Engines.PostgreSql;
 
 namespace Ccr.Sidecar;
@@ -9,17 +9,26 @@ namespace Ccr.Sidecar;
 /// </content>
 internal sealed partial class SessionMachine
 {
-    /// <summary>Stands in <see cref="DriverSettings.Locals"/> for a setting whose name was computed.</summary>
+    /// <summary>Stands for a local setting whose name was computed.</summary>
     private const string AnySetting = "";
 
-    private DriverSettings _startup = new([], []), _settings = new([], []);
+    /// <summary>Stands for a local value. Only the session has it, because no other connection gets a turn.</summary>
+    private const string InSession = "";
+
+    /// <summary>The names are in lower case.</summary>
+    private OwnSettings<string> _startup = OwnSettings<string>.None, _settings = OwnSettings<string>.None;
+
+    public OwnSettings<string> Settings => _settings;
+
+    private static bool HasRole(OwnSettings<string> settings) =>
+        settings.Values.ContainsKey(SettingSql.Role) || settings.Values.ContainsKey(SettingSql.User);
 
     /// <summary>A new user of the session also changes its role.</summary>
     private static string[] WithRole(string name) => name == SettingSql.User ? [name, SettingSql.Role] : [name];
 
     private IEnumerable<string> ApplySettings()
     {
-        _session.HasRole |= _settings.HasRole;
+        _session.HasRole |= HasRole(_settings);
         return Restore(_settings.Values.Where(one => _session.Parameters.GetValueOrDefault(one.Key) != one.Value)
             .Select(static one => one.Key));
     }
@@ -29,10 +38,10 @@ internal sealed partial class SessionMachine
 
     /// <summary>A local role may lack the right to undo the others.</summary>
     private IEnumerable<string> UndoLocalSettings() =>
-        _settings.Locals.Contains(AnySetting) ? [.. SettingSql.Reset(_session.Defaults), .. ApplySettings()]
-        : _settings.Locals.Contains(SettingSql.Role)
-            ? [SettingSql.Set(SettingSql.Role, "none"), .. Restore(_settings.Locals)]
-        : Restore(_settings.Locals);
+        _settings.Locals.ContainsKey(AnySetting) ? [.. SettingSql.Reset(_session.Defaults), .. ApplySettings()]
+        : _settings.Locals.ContainsKey(SettingSql.Role)
+            ? [SettingSql.Set(SettingSql.Role, "none"), .. Restore(_settings.Locals.Keys)]
+        : Restore(_settings.Locals.Keys);
 
     private SqlStatement? RejectionOf(SqlEffects effects) =>
         effects.Changes.Any(static one => one.IsLocal is null || one is { IsLocal: false, Name: null })
@@ -62,7 +71,7 @@ internal sealed partial class SessionMachine
         {
             string[] names =
             [
-                .. _settings.Values.Keys.Union(_settings.Locals).Union(_session.Defaults.Keys)
+                .. _settings.Values.Keys.Union(_settings.Locals.Keys).Union(_session.Defaults.Keys)
                     .Except([SettingSql.Role, SettingSql.User, AnySetting]),
             ];
             yield return new(NoteReset(names, isLocal: false));
@@ -77,7 +86,7 @@ internal sealed partial class SessionMachine
             }
             else if (change.IsLocal == true)
             {
-                _settings = _settings with { Locals = _settings.Locals.Union(names) };
+                _settings = names.Aggregate(_settings, static (all, name) => all.WithLocal(name, InSession));
             }
             else
             {
@@ -99,7 +108,7 @@ internal sealed partial class SessionMachine
         foreach (string name in names)
         {
             _settings = isLocal
-                ? _settings with { Locals = _settings.Locals.Add(name) }
+                ? _settings.WithLocal(name, InSession)
                 : _settings.With(name, _startup.Values.GetValueOrDefault(name));
         }
     }
@@ -122,19 +131,9 @@ internal sealed partial class SessionMachine
         }
 
         _settings = _settings.With(name, value);
-        _session.HasRole |= _settings.HasRole;
+        _session.HasRole |= HasRole(_settings);
         yield return RejectionOfDefaults() is { } rejected
             ? Reject(rejected.Code, rejected.Text)
             : new(RaiseLevel(DefaultLevel));
-    }
-
-    /// <param name="Values">The values that outlast the connection's own transaction, by names in lower case.</param>
-    /// <param name="Locals">The settings that have another value until that transaction ends.</param>
-    private sealed record DriverSettings(ImmutableDictionary<string, string> Values, ImmutableHashSet<string> Locals)
-    {
-        public bool HasRole => Values.ContainsKey(SettingSql.Role) || Values.ContainsKey(SettingSql.User);
-
-        public DriverSettings With(string name, string? value) =>
-            new(value is null ? Values.Remove(name) : Values.SetItem(name, value), Locals.Remove(name));
     }
 }

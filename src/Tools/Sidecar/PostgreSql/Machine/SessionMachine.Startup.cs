@@ -58,7 +58,7 @@ internal sealed partial class SessionMachine
         string[] shown =
         [
             .. _parameters.Keys.Where(name => _startup.Values.ContainsKey(PostgreSqlSyntax.Canonical(name))
-                || (_startup.HasRole && name == "is_superuser")),
+                || (HasRole(_startup) && name == "is_superuser")),
         ];
         yield return Ask(Sender.Sidecar, [.. Adopt(), .. shown.Select(SettingSql.Show)]);
         foreach ((string name, string? value) in shown.Zip(_rows.TakeLast(shown.Length)))

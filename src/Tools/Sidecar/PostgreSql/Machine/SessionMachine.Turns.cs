@@ -1,4 +1,6 @@
 using Ccr.Client;
+using Ccr.Databases.Contracts.Scanning;
+using Ccr.Databases.Engines.PostgreSql;
 
 namespace Ccr.Sidecar;
 
@@ -174,6 +176,7 @@ internal sealed partial class SessionMachine
     private Step KeepLocks()
     {
         _session.HasLocks = true;
+        _session.NoteEffects(CommitEffects.Locks, []);
         return Ask(LockSql.Keep);
     }
 

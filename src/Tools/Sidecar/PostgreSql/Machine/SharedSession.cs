@@ -1,4 +1,7 @@
 using System.Data;
+using Ccr.Databases.Contracts.Scanning;
+using Ccr.Databases.Engines.PostgreSql;
+using Ccr.Sidecar.PostgreSql.Machine;
 
 namespace Ccr.Sidecar;
 
@@ -16,6 +19,9 @@ internal sealed class SharedSession(
 
     /// <summary>Tells the branch its new level, and returns the savepoints that Ccr has in it.</summary>
     public Func<IsolationLevel, IEnumerable<string>> ChangeLevel { get; init; } = static _ => [];
+
+    /// <summary>Tells the branch what its commit depends on, and which routines are called.</summary>
+    public Action<CommitEffects, IEnumerable<string>> NoteEffects { get; init; } = static (_, _) => { };
 
     /// <summary>The responses to Npgsql's own BEGIN, which come before those to the first connection.</summary>
     public int ForeignResponses { get; set; }
@@ -35,6 +41,8 @@ internal sealed class SharedSession(
     public SessionMachine? LockHolder { get; set; }
 
     public StatementTable Statements { get; } = new();
+
+    public WriteSettings Writes { get; } = new();
 
     /// <summary>The cursors that outlast their connection's turn.</summary>
     public Dictionary<string, SessionMachine> HeldCursors { get; } = [];
@@ -56,6 +64,15 @@ internal sealed class SharedSession(
     {
         HasSnapshot |= statement.TakesSnapshot;
         HasBegun |= statement.Kind == SqlKind.Lock;
+        if (User is { } user)
+        {
+            Writes.Note(statement, user.Settings);
+        }
+
+        if (statement is not { Commit: CommitEffects.None, Routines: [] })
+        {
+            NoteEffects(statement.Commit & (CommitEffects.Locks | CommitEffects.Notifies), statement.Routines);
+        }
     }
 
     /// <summary>The statements that replace an empty transaction. They undo all settings.</summary>

@@ -1,5 +1,6 @@
 using System.Data;
 using Ccr.Databases.Contracts.Scanning;
+using Ccr.Databases.Engines.PostgreSql;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Sidecar;
@@ -75,6 +76,15 @@ internal sealed record SqlStatement(SqlKind Kind, string Text = "")
     /// <summary>What it does to settings and advisory locks. For PREPARE, what each EXECUTE does.</summary>
     public SqlEffects Effects { get; init; } = SqlEffects.None;
 
+    /// <summary>What it does that the commit depends on.</summary>
+    public CommitEffects Commit { get; init; }
+
+    /// <summary>False for a query that calls no routine, and for SQL that only changes the session.</summary>
+    public bool MayWrite { get; init; }
+
+    /// <summary>The routines that it may call.</summary>
+    public string[] Routines { get; init; } = [];
+
     /// <summary>Of <see cref="SqlKind.Several"/>: where each part begins. Plain neighbours form one part.</summary>
     public IReadOnlyList<(int Start, SqlStatement Statement)> Parts { get; init; } = [];
 
@@ -96,13 +106,21 @@ internal sealed record SqlStatement(SqlKind Kind, string Text = "")
     public static SqlStatement Of(string sql, bool hasStandardStrings)
     {
         List<(int Start, SqlStatement Statement)> parts = [];
-        (bool mayHaveCalls, int count) = (SqlCalls.MayBeIn(sql), 0);
+        (bool mayHaveCalls, bool mayHaveEffects, int count) =
+            (SqlCalls.MayBeIn(sql), CommitEffectReader.MayBeIn(sql), 0);
         foreach (SqlCursor words in new SqlScript(sql, PostgreSqlScanner.Of(hasStandardStrings)).Statements())
         {
             SqlStatement one = SqlReader.Read(words, mayHaveCalls);
+            string[] routines = [.. SettingsSql.RoutinesOf(words)];
+            bool mayWrite = one.Kind is SqlKind.Plain or SqlKind.Copy or SqlKind.Execute
+                && (!SqlVerbs.VerbOf(words).IsAny("SELECT", "VALUES", "TABLE")
+                    || Array.Exists(routines, static name => !name.StartsWith("pg_", StringComparison.Ordinal)));
+            one = one.With(mayHaveEffects ? CommitEffectReader.OfStatement(words) : default, routines, mayWrite);
             if (one.IsPlain && parts is [.., { Statement.IsPlain: true } last])
             {
-                parts[^1] = (last.Start, one.Kind > last.Statement.Kind ? one : last.Statement);
+                (SqlStatement kept, SqlStatement other) =
+                    one.Kind > last.Statement.Kind ? (one, last.Statement) : (last.Statement, one);
+                parts[^1] = (last.Start, kept.With(other.Commit, other.Routines, other.MayWrite));
             }
             else
             {
@@ -143,4 +161,12 @@ internal sealed record SqlStatement(SqlKind Kind, string Text = "")
 
         return matters ? all : null;
     }
+
+    private SqlStatement With(CommitEffects commit, string[] routines, bool mayWrite) =>
+        commit == default && routines is [] && !mayWrite ? this : this with
+        {
+            Commit = Commit | commit,
+            Routines = routines is [] ? Routines : [.. Routines.Union(routines)],
+            MayWrite = MayWrite || mayWrite,
+        };
 }
