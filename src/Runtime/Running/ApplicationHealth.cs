@@ -50,7 +50,10 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
 
         XaDatabase[] databases = [.. runtime.Setup.Databases.Values];
         Task<string?[]> connecting = Task.WhenAll(databases.Select(one => ProbeAsync(one, findings, cancellation)));
-        Task oldLogs = Task.WhenAll(
+        Task others = Task.WhenAll(
+            Task.WhenAll(databases.Concat(runtime.Setup.Tenants?.Databases ?? [])
+                .Where(one => one is { TwoPhase: not null, Sessions.HasFailedToPrepare: true })
+                .Select(one => CheckPrepareAsync(one, findings, cancellation))),
             parts.Manager?.OldLogs is { } old
                 ? new AdoptionHealth(old).CheckAsync(findings, cancellation)
                 : Task.CompletedTask,
@@ -87,7 +90,7 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
             findings.Include(report);
         }
 
-        await oldLogs.ConfigureAwait(false);
+        await others.ConfigureAwait(false);
     }
 
     private static async Task CheckOnePhaseAsync(OutcomeTable table, HealthFindings findings, CancellationToken cancel)
@@ -96,6 +99,23 @@ internal sealed class ApplicationHealth(CcrRuntime runtime) : IHealthSource
         if (await table.ObjectionAsync(cancel).ConfigureAwait(false) is { } why)
         {
             findings.Failed(table.Name, $"The one-phase database {table.Name} cannot store decisions. {why}");
+        }
+    }
+
+    /// <summary>Reports a server that cannot prepare, from the first failed transaction until it can.</summary>
+    private static async Task CheckPrepareAsync(XaDatabase database, HealthFindings findings, CancellationToken cancel)
+    {
+        string? why = null;
+        bool hasAnswered = await ConnectionProbe.WhyNotAsync(
+            database,
+            async (connection, timeout) =>
+                why = await database.Dialect.WhyNoPrepareAsync(connection, timeout).ConfigureAwait(false),
+            cancel).ConfigureAwait(false) is null;
+        database.Sessions.HasFailedToPrepare = why is not null || (!hasAnswered && !database.IsTenant);
+        if (why is not null)
+        {
+            findings.Add(ProblemTable.TransactionsFailing.Of(
+                database.Name, $"Transactions have failed because {database.Name} cannot prepare: {why}", ""));
         }
     }
 

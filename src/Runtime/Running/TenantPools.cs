@@ -39,6 +39,8 @@ internal sealed class TenantPools : IAsyncDisposable
 
     public TenantDirectory Directory { get; }
 
+    public IEnumerable<XaDatabase> Databases => _all.Values.Select(one => one.Database);
+
     /// <param name="manager">The embedded manager. Null if a node's manager is used.</param>
     public void Start(ManagerHost? manager)
     {
