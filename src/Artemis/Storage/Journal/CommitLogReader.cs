@@ -60,8 +60,21 @@ internal sealed class CommitLogReader : IDisposable
         return segments;
     }
 
-    /// <summary>A killed server may have left a complete entry that is not durable yet.</summary>
-    internal void Flush() => _file.Flush();
+    /// <summary>
+    /// The last server may have left a complete entry that is not durable. If its flush has failed, no later one writes
+    /// it. So it is written again.
+    /// </summary>
+    internal void Flush()
+    {
+        if (_entries is [.., var (offset, last)])
+        {
+            byte[] entry = new byte[CommitLogEntry.LengthFor(last.ContentBytes)];
+            _file.ReadAt(offset, entry);
+            _file.WriteAt(offset, entry);
+        }
+
+        _file.Flush();
+    }
 
     public void Dispose() => _file.Dispose();
 

@@ -39,11 +39,7 @@ internal sealed class GroupJournal : IDisposable
         GroupJournal journal = new(folder, isNew ? folder.Create(FileName) : folder.Open(FileName));
         try
         {
-            if (isNew)
-            {
-                folder.Flush();
-            }
-
+            folder.Flush(); // also an older name, whose flush may have failed or never come
             records = journal.ReadAll();
             return journal;
         }
@@ -171,10 +167,11 @@ internal sealed class GroupJournal : IDisposable
         byte[] bytes = new byte[_file.Length];
         _file.ReadAt(0, bytes);
         List<JournalRecord> records = [];
-        int at = 0;
+        int at = 0, last = 0;
         while (TryFrame(bytes, at, out byte[]? body))
         {
             AddRecords(body, records);
+            last = at;
             at += FrameBytes + body.Length;
         }
 
@@ -182,6 +179,12 @@ internal sealed class GroupJournal : IDisposable
         {
             RefuseDamage(bytes, at);
             _file.SetLength(at);
+        }
+
+        if (bytes.Length > 0)
+        {
+            // After a failed flush, the last entry is only in the system's cache, and no later flush writes it.
+            _file.WriteAt(last, bytes.AsSpan(last..at));
             _file.Flush();
         }
 

@@ -45,6 +45,22 @@ public sealed class CommitLogTests
     }
 
     [Fact]
+    public void An_entry_that_is_read_after_a_failed_flush_survives_a_reboot()
+    {
+        using StoreBench bench = Agreed(1);
+        bench.Folder.FailsOneFlush = true;
+        Assert.Throws<IOException>(() => Commit(bench));
+        using (CommitLogReader log = bench.Store.Read(state => CommitLogReader.Open(bench.Folder, state, true))!)
+        {
+            log.Flush();
+        }
+
+        bench.ComeBack();
+
+        Assert.Equal(bench.Memories.Keys.Max(), Newest(bench));
+    }
+
+    [Fact]
     public void A_power_failure_during_recovery_loses_no_commit_and_no_reserved_number()
     {
         for (int step = 1; ; step++)

@@ -33,6 +33,27 @@ public sealed class JournalTests
     }
 
     [Fact]
+    public void A_record_that_is_read_after_a_failed_flush_survives_a_reboot()
+    {
+        MemoryFolder folder = new();
+        using (GroupJournal journal = GroupJournal.Open(folder, out _))
+        {
+            folder.FailsOneFlush = true;
+            Assert.Throws<IOException>(() => journal.Append(new CheckpointCommitted(1)));
+        }
+
+        using (GroupJournal journal = GroupJournal.Open(folder, out _))
+        {
+            journal.Append(new CheckpointCommitted(2));
+        }
+
+        folder.ComeBack();
+
+        using GroupJournal again = GroupJournal.Open(folder, out IReadOnlyList<JournalRecord> read);
+        Assert.Equal([new CheckpointCommitted(1), new CheckpointCommitted(2)], read);
+    }
+
+    [Fact]
     public void Every_record_comes_back_as_it_went()
     {
         MemoryFolder folder = new();

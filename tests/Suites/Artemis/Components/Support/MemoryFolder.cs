@@ -25,6 +25,9 @@ internal sealed class MemoryFolder : IStoreDirectory
     /// <summary>How many bytes can still be written; then the disk is full, in the middle of a write.</summary>
     internal long Room { get; set; } = long.MaxValue;
 
+    /// <summary>The next flush of a file fails. As on Linux, no later one writes what it has left out.</summary>
+    internal bool FailsOneFlush { get; set; }
+
     public IReadOnlyList<string> List() => [.. _names.Keys.Order()];
 
     public IStoreFile Create(string name)
@@ -128,6 +131,9 @@ internal sealed class MemoryFolder : IStoreDirectory
 
         internal byte[] Durable { get; set; } = [];
 
+        /// <summary>Ranges that were written since the last flush.</summary>
+        internal List<(int From, int To)> Dirty { get; } = [];
+
         /// <summary>A part of what was not forced may have reached the disk.</summary>
         internal void ComeBack(Random luck)
         {
@@ -171,6 +177,7 @@ internal sealed class MemoryFolder : IStoreDirectory
             }
 
             octets.CopyTo(content.Octets.AsSpan((int)offset));
+            content.Dirty.Add(((int)offset, (int)offset + octets.Length));
             if (octets.Length < wanted.Length)
             {
                 throw new IOException("No space left on device", NoSpace);
@@ -182,13 +189,29 @@ internal sealed class MemoryFolder : IStoreDirectory
             folder.Step();
             byte[] octets = content.Octets;
             Array.Resize(ref octets, (int)length);
+            content.Dirty.Add(((int)length, content.Octets.Length));
             content.Octets = octets;
         }
 
         public void Flush()
         {
             folder.Step();
-            content.Durable = [.. content.Octets];
+            (int From, int To)[] dirty = [.. content.Dirty];
+            content.Dirty.Clear();
+            if (folder.FailsOneFlush)
+            {
+                folder.FailsOneFlush = false;
+                throw new IOException("Input/output error");
+            }
+
+            byte[] durable = content.Durable;
+            Array.Resize(ref durable, content.Octets.Length);
+            foreach ((int from, int to) in dirty.Where(range => range.From < Math.Min(range.To, durable.Length)))
+            {
+                content.Octets.AsSpan(from..Math.Min(to, durable.Length)).CopyTo(durable.AsSpan(from));
+            }
+
+            content.Durable = durable;
         }
 
         public void Dispose()
