@@ -65,6 +65,10 @@ internal sealed class FileWay(string root) : IAsyncDisposable
         return turn;
     }
 
+    /// <summary>One client appends to, writes, reads, moves, deletes and replaces files of 1 MiB or 10 GiB.</summary>
+    internal Task<CommitTurn> ChangeFileAsync(bool isLarge, double seconds) =>
+        _program!.TurnAsync(clients: 1, seconds, count: 1, isLarge ? "large-file" : "small-file");
+
     /// <summary>Works until the JIT compilers of the nodes have optimized what a transfer runs.</summary>
     internal Task WarmUpAsync() => TransferAsync(clients: 8, OtherBuild.IsShort ? 25 : 45);
 

@@ -9,7 +9,7 @@ namespace Ccr.Bench.TwoNode;
 internal sealed class NodeCommitBenchmark : IBenchmark
 {
     private const int ClientsMax = 64, SlowFlushUs = 1_000;
-    private const double Target = 0.55, SlowTarget = 0.65, FlushesMax = 3.6, AppendMax = 20;
+    private const double Target = 0.55, SlowTarget = 0.65, FlushesMax = 3.6, AppendMax = 20, LargeFileMax = 1.5;
 
     public string Name => "two-node-commit";
 
@@ -36,6 +36,8 @@ internal sealed class NodeCommitBenchmark : IBenchmark
         report.Add(await FlushesAsync(ccr, disk));
         report.Progress($"{Name}: appending");
         report.Add(await AppendAsync(ccr, hand));
+        report.Progress($"{Name}: a file of 10 GiB");
+        report.Add(await LargeFileAsync(ccr));
         ccr.Verify();
         hand.Verify();
 
@@ -59,6 +61,25 @@ internal sealed class NodeCommitBenchmark : IBenchmark
             $"files on two nodes, {DbFigures.Clients(ClientsMax)}, a transaction", flushes, "flushes", null, null,
             $"{DbFigures.Text(FlushesMax)} or less", flushes <= FlushesMax)
             .ValueInRow("A transaction's share of all flushes on both nodes, with 64 clients");
+    }
+
+    private static async Task<Figure> LargeFileAsync(FileWay ccr)
+    {
+        await ccr.ChangeFileAsync(isLarge: false, seconds: 2);
+        PairedFigure figure = new("six changes of a file of 10 GiB on each node", "µs", "a file of 1 MiB");
+        for (int pairs = 7; pairs > 0; pairs--)
+        {
+            await figure.AddAsync(() => TimeAsync(isLarge: true), () => TimeAsync(isLarge: false));
+        }
+
+        return figure.AtMost(LargeFileMax)
+            .RatioInRow("Time to append to, write, read, move, delete and replace a file of 10 GiB, against 1 MiB");
+
+        async Task<double> TimeAsync(bool isLarge)
+        {
+            CommitTurn turn = await ccr.ChangeFileAsync(isLarge, seconds: 0.4);
+            return turn.Seconds * 1e6 / turn.Count;
+        }
     }
 
     private static async Task<Figure> AppendAsync(FileWay ccr, FileWay hand)

@@ -16,10 +16,7 @@ internal static class FileLimits
     /// <summary>Parts of a path.</summary>
     public const int PathPartsMax = 32;
 
-    /// <summary>Octets of a file that an action changes.</summary>
-    public const int FileOctetsMax = 16 << 20;
-
-    /// <summary>Octets of all files that an action changes at one Server.</summary>
+    /// <summary>Octets that an action writes at one Server.</summary>
     public const int BranchOctetsMax = 64 << 20;
 
     /// <summary>Octets of updates that the Server keeps in memory for all actions together.</summary>
@@ -54,11 +51,6 @@ internal static class FileLimits
         ReplaceFile replace => replace.Content.Length,
         _ => 0,
     };
-
-    /// <summary>The rejection of a file that is past the limit.</summary>
-    internal static Refusal FileTooLong(string path, long octets) => new(
-        RefusalCode.Limit,
-        $"'{path}' has or would have {octets} bytes; files of more than {FileOctetsMax} cannot be updated.");
 
     /// <summary>The rejection of a path that is past the limit, or null. Clients check it before they send.</summary>
     internal static Refusal? PathTooLong(string text) => Encoding.UTF8.GetByteCount(text) > PathOctetsMax

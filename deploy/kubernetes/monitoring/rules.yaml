@@ -397,6 +397,15 @@ spec:
             runbook_url:
               "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#standby-left-out{{ end }}"
 
+        - alert: CcrJournalDamaged
+          expr: ccr:problems{ccr_kind="journal-damaged"} > 0
+          labels: { severity: "{{ $labels.ccr_severity }}" }
+          annotations:
+            summary: "{{ $labels.ccr_node }}: The file Server has replaced its journal."
+            runbook: operations/TROUBLESHOOTING.md#journal-damaged
+            runbook_url:
+              "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#journal-damaged{{ end }}"
+
         - alert: CcrCheckFailed
           expr: ccr:problems{ccr_kind="check-failed"} > 0
           for: 2m

@@ -154,6 +154,7 @@ internal sealed class FasterAtomicActionLog : IAtomicActionLog
             }
 
             AppendRecord(content);
+            _options.Appended?.Invoke(_sequence);
         }
         finally
         {

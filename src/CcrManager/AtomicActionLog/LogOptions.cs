@@ -42,6 +42,9 @@ internal sealed class LogOptions
     /// </summary>
     internal Func<long, long>? WantedRoom { get; init; }
 
+    /// <summary>Told the sequence number of each record that the log's owner appends.</summary>
+    internal Action<long>? Appended { get; init; }
+
     /// <summary>The disk; another one in tests.</summary>
     internal IDisk Disk { get; init; } = SystemDisk.Instance;
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Ccr.Core.Protocol.Messages.Profile;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -52,6 +53,9 @@ public sealed class BranchContext
 
     internal TaskCompletionSource RollbackOrder => LazyInitializer.EnsureInitialized(
         ref _rollbackOrdered, static () => new(TaskCreationOptions.RunContinuationsAsynchronously));
+
+    /// <summary>The resource sets it with its vote, and gets it back with each order to commit (SEM-24).</summary>
+    internal JournalPosition? Prepared { get; set; }
 
     /// <summary>Any state that the resource keeps with the branch. It does not survive a restart.</summary>
     public object? Tag { get; set; }

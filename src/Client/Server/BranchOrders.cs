@@ -74,7 +74,7 @@ internal sealed class BranchOrders(
         }
 
         Answer(session, slot.Stage == BranchStage.Ready
-            ? new Ready(options.Name, context.Action, context.Branch)
+            ? new Ready(options.Name, context.Action, context.Branch) { Prepared = context.Prepared }
             : NotBegun(slot));
     }
 

@@ -190,7 +190,8 @@ internal sealed class BranchWork : IBranchOwner
             case Prepare:
                 await _orders.PrepareAsync(session, slot).ConfigureAwait(false);
                 break;
-            case Commit:
+            case Commit commit:
+                slot.Context.Prepared = commit.Prepared;
                 await _orders.EndAsync(session, slot, commit: true).ConfigureAwait(false);
                 break;
             case RollbackBranch:

@@ -251,7 +251,10 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
             CheckIdentity(session.Identity);
             IReadOnlyList<FoundBranch> found = _work.Found(session);
             Register register = new(
-                session.NextReference(), _options.Name, _options.Kind, _options.Incarnation, _options.Addresses);
+                session.NextReference(), _options.Name, _options.Kind, _options.Incarnation, _options.Addresses)
+            {
+                Starts = _options.Starts,
+            };
             SessionMessage answer = await session.RequestAsync(register, cancellation).ConfigureAwait(false);
             if (answer is not Protocol.Messages.Registered)
             {

@@ -1,4 +1,5 @@
 using Ccr.Common.Utilities;
+using Ccr.Core.Protocol.Messages.Profile;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Microsoft.Extensions.Logging;
@@ -45,6 +46,9 @@ public sealed record CcrServerOptions
 
     /// <summary>For a Server that keeps nothing, with a manager whose store may give a slot a new log.</summary>
     internal bool AcceptsNewLog { get; init; }
+
+    /// <inheritdoc cref="Register.Starts"/>
+    internal IReadOnlyList<JournalPosition>? Starts { get; init; }
 
     /// <summary>Adds the Server's problems and readings to its node's health report. It must not wait.</summary>
     internal Action<HealthFindings>? Health { get; init; }

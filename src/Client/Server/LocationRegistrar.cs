@@ -87,7 +87,8 @@ internal sealed class LocationRegistrar
 
     private async Task<TimeSpan> RegisterAsync(FramedConnection connection, Answers answers, NodeName node)
     {
-        Place place = new(_options.Name, node, _options.Kind, _options.Incarnation, _options.Addresses);
+        IEnumerable<string> addresses = _options.Addresses.Where(one => one != MoveFile.Announced); // only sockets
+        Place place = new(_options.Name, node, _options.Kind, _options.Incarnation, [.. addresses]);
         int leaseMs = _options.Lease == Timeout.InfiniteTimeSpan
             ? int.MaxValue
             : (int)Math.Clamp(_options.Lease.TotalMilliseconds, 1, int.MaxValue);

@@ -35,6 +35,7 @@ internal static class ProblemKinds
     public const string MessagesParked = "messages-parked";
     public const string HandlerHung = "handler-hung";
     public const string StandbyLeftOut = "standby-left-out";
+    public const string JournalDamaged = "journal-damaged";
     public const string CheckFailed = "check-failed";
 
     /// <summary>Only 'ccrctl check --store' reports this kind, so it has no metric and no alert.</summary>
@@ -47,7 +48,7 @@ internal static class ProblemKinds
         PeerUnreachable, LogSpace, LogFull, DiskSpace, DiskFull, CertificateExpiry, ArtemisUnprotected,
         StoreUnreachable, StoreDegraded, TakeoverFailed, ServerLost, Draining, ManagerFailed, CheckFailed,
         ForeignBranches, TransactionsFailing, OutboxBacklog, DeadLetters, MessagesHeld, ConsumerWaiting, MessagesParked,
-        HandlerHung, PortUnreachable, CertificateRejected, Blocker, StandbyLeftOut,
+        HandlerHung, PortUnreachable, CertificateRejected, Blocker, StandbyLeftOut, JournalDamaged,
     ];
 
     /// <summary>True if a node with this problem cannot take new transactions.</summary>

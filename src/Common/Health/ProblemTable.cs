@@ -51,6 +51,7 @@ internal static class ProblemTable
         MessagesParked = new(ProblemKinds.MessagesParked, Warning),
         HandlerHung = new(ProblemKinds.HandlerHung, Warning),
         StandbyLeftOut = new(ProblemKinds.StandbyLeftOut, Warning),
+        JournalDamaged = new(ProblemKinds.JournalDamaged, Warning),
         CheckFailed = new(ProblemKinds.CheckFailed, Unknown);
 
     /// <summary>The cases whose level differs from that of their kind.</summary>

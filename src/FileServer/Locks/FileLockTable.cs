@@ -138,11 +138,11 @@ internal sealed partial class FileLockTable : IDisposable
     }
 
     /// <summary>A file that an exclusive holder created, and locked already, takes the entry's place.</summary>
-    internal void Adopt(LockedFile file, SafeFileHandle created)
+    internal void Adopt(LockedFile file, SafeFileHandle? created)
     {
         lock (_gate)
         {
-            file.File?.Dispose();
+            FileLocker.Close(file);
             file.File = created;
             file.Writable = true;
         }

@@ -10,6 +10,7 @@ namespace Ccr.Resources.Files.Locks;
 internal sealed class FileStamp
 {
     private const long LongestTickNs = 2_000_000_000; // of FAT; most file systems have a few milliseconds
+    private const long HashedOctetsMax = 16 << 20;
     private readonly FileStat _stat;
     private readonly byte[]? _hash;
 
@@ -30,8 +31,7 @@ internal sealed class FileStamp
     {
         FileStat stat = FileStat.Of(file);
         long nowNs = (DateTime.UtcNow - DateTime.UnixEpoch).Ticks * TimeSpan.NanosecondsPerTick;
-        bool isFresh = Math.Abs(nowNs - stat.ModifiedNs) < LongestTickNs
-            && stat.Size <= FileLimits.FileOctetsMax; // a larger one is not going to be changed
+        bool isFresh = Math.Abs(nowNs - stat.ModifiedNs) < LongestTickNs && stat.Size <= HashedOctetsMax;
         return new FileStamp(stat, isFresh ? ContentHash.Of(file) : null);
     }
 

@@ -1,24 +1,20 @@
 using System.Security.Cryptography;
 using System.Text;
 using Ccr.Resources.Files.Redo;
-using Ccr.Resources.Files.Service;
 using Ccr.Resources.Files.Store;
-using Microsoft.Extensions.Logging;
 using Microsoft.Win32.SafeHandles;
 
 namespace Ccr.Resources.Files.Records;
 
 /// <summary>
-/// The Server's own folder: the images and outcomes that are not in the journal, the incarnation, and the
+/// The Server's own folder: the journal, the files of large and of kept images, the incarnation, and the
 /// lock that keeps a second Server out.
 /// </summary>
 internal sealed class StateFolder : IDisposable
 {
-    private const string ImagePrefix = "image-";
-    private const string OutcomePrefix = "outcome-";
-    private const string DamagedPrefix = "damaged-";
-    private const string KeptPrefix = "kept-";
-    private const string JournalName = "journal";
+    internal const string ImagePrefix = "image-";
+    internal const string KeptPrefix = "kept-";
+    private const string JournalName = "journal", FreshJournalName = "journal.new";
     private const string DamagedJournalPrefix = "journal-damaged-";
 
     private readonly string _path;
@@ -77,132 +73,119 @@ internal sealed class StateFolder : IDisposable
         _folder.Dispose();
     }
 
-    /// <summary>Writes and forces an image; <paramref name="reserve"/> is called before the force.</summary>
-    internal void WriteImage(BranchKey key, List<ReadOnlyMemory<byte>> parts, Action reserve)
+    /// <summary>Writes the file of an image, and flushes its content and its name at the same time.</summary>
+    internal async Task WriteImageAsync(BranchKey key, List<ReadOnlyMemory<byte>> parts, DiskThreads disk)
     {
         string name = ImageName(key);
         using SafeFileHandle file = Folder.Create(_folder, name);
         _fault(FaultPoint.ImageCreated);
-        long offset = 0;
-        foreach (ReadOnlyMemory<byte> part in parts)
-        {
-            Disk.WriteAt(file, offset, part.Span, Path.Combine(_path, name));
-            offset += part.Length;
-        }
-
+        Write(file, name, parts);
         _fault(FaultPoint.ImageWritten);
-        reserve();
-        _fault(FaultPoint.SpaceReserved);
-        Force(file, name);
+        await disk.ForEachAsync<Action>([() => Force(file, name), Names.Force], force => force()).ConfigureAwait(true);
         _fault(FaultPoint.ImageForced);
-        Names.Force();
-        _fault(FaultPoint.ImageListed);
     }
 
-    /// <summary>Writes and forces an image from a damaged journal; the caller forces the names.</summary>
-    internal void SaveImage(BranchKey key, ReadOnlyMemory<byte> octets) => WriteFile(ImageName(key), octets.Span);
-
+    /// <summary>
+    /// Reads the file of an image; empty if it is missing. A release up to 0.7.0 may have left one that is only in the
+    /// system's cache, even after a flush. So that is written again.
+    /// </summary>
     internal byte[] ReadImage(BranchKey key)
     {
-        using SafeFileHandle file = Folder.OpenToRead(_folder, ImageName(key));
-        return Disk.ReadAll(file);
+        byte[] octets = ReadSmall(ImageName(key)) ?? [];
+        if (RedoCodec.ReadHead(octets) is { Format: < RedoCodec.Format })
+        {
+            WriteSmall(ImageName(key), octets);
+        }
+
+        return octets;
     }
 
-    internal bool HasImages() => NamesWith(ImagePrefix).Any();
-
-    /// <summary>Removes an image, and returns whether there was one; the caller forces the names.</summary>
-    internal bool RemoveImage(BranchKey key) => Folder.Remove(_folder, ImageName(key));
-
-    /// <summary>Writes and forces an image of the journal for the operator, and returns its path.</summary>
-    internal string KeepImage(BranchKey key, ReadOnlyMemory<byte> octets)
+    /// <summary>The head of the image in a record, or in the file that it points to if that can be read.</summary>
+    internal RedoImage? HeadOf(ReadOnlyMemory<byte> value) => RedoCodec.ReadHead(value) switch
     {
-        WriteFile(KeptPrefix + Digest(key), octets.Span);
-        return Path.Combine(_path, KeptPrefix + Digest(key));
+        { IsPointer: true } pointer when FileStat.Of(_folder, ImageName(pointer.Key)) is not null =>
+            RedoCodec.ReadHead(ReadHead(ImageName(pointer.Key))) ?? pointer,
+        var image => image,
+    };
+
+    /// <summary>The heads of all image files that can be read.</summary>
+    internal IEnumerable<RedoImage> FindImages() =>
+        NamesWith(ImagePrefix).Select(name => RedoCodec.ReadHead(ReadHead(name))).OfType<RedoImage>();
+
+    /// <summary>
+    /// Removes the file of an image. If it comes back, it has no record, and the next start removes it. That start
+    /// would adopt one of an earlier format.
+    /// </summary>
+    internal void RemoveImage(BranchKey key)
+    {
+        string name = ImageName(key);
+        if (FileStat.Of(_folder, name) is not null)
+        {
+            bool isFormer = RedoCodec.IsFormer(ReadPrelude(name));
+            Remove(name);
+            if (isFormer)
+            {
+                Names.Force();
+            }
+        }
     }
 
-    /// <summary>Keeps a damaged journal for the operator, under a name that says that records are lost.</summary>
+    internal void RemoveImagesExcept(HashSet<string> digests) =>
+        NamesWith(ImagePrefix).FindAll(name => !digests.Contains(name[ImagePrefix.Length..])).ForEach(Remove);
+
+    internal void Remove(string name) => Folder.Remove(_folder, name);
+
+    /// <summary>Keeps an image for the operator, durably. Without parts, that is its file, if it has one.</summary>
+    internal void Keep(BranchKey key, List<ReadOnlyMemory<byte>> parts)
+    {
+        string kept = KeptPrefix + Digest(key);
+        if (parts.Count > 0)
+        {
+            WriteFile(kept, parts);
+        }
+        else if (FileStat.Of(_folder, ImageName(key)) is not null)
+        {
+            Rename(ImageName(key), kept);
+        }
+
+        Names.Force();
+    }
+
+    internal bool HasKept(BranchKey key) => FileStat.Of(_folder, KeptPrefix + Digest(key)) is not null;
+
+    /// <summary>Returns an unused path for the journal that replaces the present one.</summary>
+    internal string BeginReplacement()
+    {
+        Folder.MakePrivate(JournalPath);
+        Names.Force();
+        string fresh = Path.Combine(_path, FreshJournalName);
+        if (Directory.Exists(fresh))
+        {
+            Directory.Delete(fresh, recursive: true);
+        }
+
+        return fresh;
+    }
+
+    /// <summary>Keeps a damaged journal for the operator.</summary>
     internal void SetJournalAside()
     {
         Directory.Move(JournalPath, Path.Combine(_path, DamagedJournalPrefix + Guid.NewGuid().ToString("N")[..8]));
         Names.Force();
     }
 
+    /// <summary>Gives the new journal its name, if the old one has been set aside.</summary>
+    internal void FinishReplacement()
+    {
+        string fresh = Path.Combine(_path, FreshJournalName);
+        if (!Directory.Exists(JournalPath) && Directory.Exists(fresh))
+        {
+            Directory.Move(fresh, JournalPath);
+            Names.Force();
+        }
+    }
+
     internal string[] DamagedJournals() => Directory.GetDirectories(_path, DamagedJournalPrefix + "*");
-
-    /// <summary>Keeps the image of a damaged branch for the operator, under a name that recovery passes by.</summary>
-    internal string SetImageAside(BranchKey key)
-    {
-        string kept = KeptPrefix + Digest(key);
-        Rename(ImageName(key), kept);
-        return Path.Combine(_path, kept);
-    }
-
-    /// <summary>True when the branch had an image whose head could not be read at a start.</summary>
-    internal bool HasDamagedImage(BranchKey key) => FileStat.Of(_folder, DamagedPrefix + Digest(key)) is not null;
-
-    /// <summary>Writes and forces an outcome, in the place of an older one; the caller forces the names.</summary>
-    internal void WriteOutcome(KeptOutcome outcome)
-    {
-        string name = OutcomePrefix + Digest(outcome.Key);
-        Folder.Remove(_folder, name);
-        using SafeFileHandle file = Folder.Create(_folder, name);
-        Disk.WriteAt(file, 0, RedoCodec.WriteOutcome(outcome), Path.Combine(_path, name));
-        _fault(FaultPoint.OutcomeWritten);
-        Force(file, name);
-        _fault(FaultPoint.OutcomeForced);
-    }
-
-    /// <summary>Removes an outcome. Not forced: one that comes back is told of and forgotten again.</summary>
-    internal void RemoveOutcome(BranchKey key) => Folder.Remove(_folder, OutcomePrefix + Digest(key));
-
-    /// <summary>Every image whose head is whole, without its contents. Others are set aside by name.</summary>
-    internal List<RedoImage> FindImages(ILogger logger)
-    {
-        List<RedoImage> found = [];
-        foreach (string name in NamesWith(ImagePrefix))
-        {
-            byte[] head = ReadHead(name);
-            if (head.Length == 0)
-            {
-                Folder.Remove(_folder, name);
-                continue;
-            }
-
-            if (RedoCodec.ReadHead(head) is { } image && ImageName(image.Key) == name)
-            {
-                found.Add(image);
-                continue;
-            }
-
-            string aside = DamagedPrefix + name[ImagePrefix.Length..];
-            Rename(name, aside);
-            logger.FilesWarning(
-                $"'{_path}/{aside}' is not a complete redo image: the branch was never prepared, or the disk has "
-                + "damaged it. If its manager commits it, that is reported as a heuristic hazard.");
-        }
-
-        return found;
-    }
-
-    /// <summary>Every kept outcome. One that was not forced is dropped: its image still stands beside it.</summary>
-    internal List<KeptOutcome> FindOutcomes()
-    {
-        List<KeptOutcome> found = [];
-        foreach (string name in NamesWith(OutcomePrefix))
-        {
-            using SafeFileHandle file = Folder.OpenToRead(_folder, name);
-            if (RedoCodec.ReadOutcome(Disk.ReadAll(file)) is { } outcome)
-            {
-                found.Add(outcome);
-            }
-            else
-            {
-                Folder.Remove(_folder, name);
-            }
-        }
-
-        return found;
-    }
 
     /// <summary>Reads a small file of the folder; null when there is none.</summary>
     internal byte[]? ReadSmall(string name)
@@ -217,38 +200,50 @@ internal sealed class StateFolder : IDisposable
     }
 
     /// <summary>Writes a small file whole, and forces it: after a crash there is the old one or the new one.</summary>
-    internal void WriteSmall(string name, ReadOnlySpan<byte> content)
+    internal void WriteSmall(string name, byte[] content)
     {
-        string fresh = name + ".new";
-        WriteFile(fresh, content);
+        string fresh = "new-" + name;
+        WriteFile(fresh, [content]);
         Rename(fresh, name);
         Names.Force();
     }
 
     private static string ImageName(BranchKey key) => ImagePrefix + Digest(key);
 
-    private void WriteFile(string name, ReadOnlySpan<byte> content)
+    private void WriteFile(string name, List<ReadOnlyMemory<byte>> parts)
     {
-        Folder.Remove(_folder, name);
+        Remove(name);
         using SafeFileHandle file = Folder.Create(_folder, name);
-        Disk.WriteAt(file, 0, content, Path.Combine(_path, name));
+        Write(file, name, parts);
         Force(file, name);
     }
 
-    private byte[] ReadHead(string name)
+    private void Write(SafeFileHandle file, string name, List<ReadOnlyMemory<byte>> parts)
     {
-        using SafeFileHandle file = Folder.OpenToRead(_folder, name);
-        byte[] prelude = new byte[RedoCodec.PreludeOctets];
-        int read = Disk.ReadAt(file, 0, prelude);
-        long wanted = (long)read + RedoCodec.HeadLength(prelude.AsSpan(0, read));
-        byte[] whole = new byte[Math.Min(wanted, FileStat.Of(file).Size)];
-        return whole[..Disk.ReadAt(file, 0, whole)];
+        long offset = 0;
+        foreach (ReadOnlyMemory<byte> part in parts)
+        {
+            Disk.WriteAt(file, offset, part.Span, Path.Combine(_path, name));
+            offset += part.Length;
+        }
     }
 
-    private IEnumerable<string> NamesWith(string prefix) => Directory.EnumerateFiles(_path, prefix + "*")
+    private byte[] ReadPrelude(string name) => ReadFirst(name, RedoCodec.PreludeOctets);
+
+    internal byte[] ReadHead(string name) =>
+        ReadFirst(name, RedoCodec.PreludeOctets + RedoCodec.HeadLength(ReadPrelude(name)));
+
+    private byte[] ReadFirst(string name, long length)
+    {
+        using SafeFileHandle file = Folder.OpenToRead(_folder, name);
+        byte[] octets = new byte[Math.Min(length, FileStat.Of(file).Size)];
+        return octets[..Disk.ReadAt(file, 0, octets)];
+    }
+
+    internal List<string> NamesWith(string prefix) => Directory.EnumerateFiles(_path, prefix + "*")
         .Select(path => Path.GetFileName(path)).Order(StringComparer.Ordinal).ToList();
 
-    private void Rename(string from, string to)
+    internal void Rename(string from, string to)
     {
         SystemError error = Folder.Replace(_folder, from, to);
         if (error.Problem != Problem.None)

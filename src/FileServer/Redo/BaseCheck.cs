@@ -10,10 +10,10 @@ internal enum BaseState
     /// <summary>It is the base, or the base half overwritten by us.</summary>
     Unapplied,
 
-    /// <summary>It is what the update makes of it.</summary>
+    /// <summary>It is what the update makes of it, and the commit had begun.</summary>
     Applied,
 
-    /// <summary>It is something else: somebody changed it without taking a lock.</summary>
+    /// <summary>It is something else: another program has changed it.</summary>
     Damaged,
 }
 
@@ -21,8 +21,15 @@ internal enum BaseState
 /// Compares a file with the base in its ready record, before anything is overwritten (SEM-20). Its content alone tells:
 /// a folder that was copied, restored or moved holds the same files under other inodes.
 /// </summary>
-internal sealed class BaseCheck(RootFolder root, RedoEntry entry, LockedFile file, bool recovered)
+/// <param name="root">The served directory.</param>
+/// <param name="image">The branch.</param>
+/// <param name="entry">The update.</param>
+/// <param name="file">The locked file.</param>
+/// <param name="ownUntilNs">Only a change before this time can be one of this commit.</param>
+internal sealed class BaseCheck(RootFolder root, RedoImage image, RedoEntry entry, LockedFile file, long ownUntilNs)
 {
+    private bool MayHaveBegun => ownUntilNs != long.MinValue;
+
     /// <summary>The state, and a sentence when it is damaged.</summary>
     internal (BaseState State, string? Damage) Run()
     {
@@ -30,7 +37,9 @@ internal sealed class BaseCheck(RootFolder root, RedoEntry entry, LockedFile fil
         {
             return entry.Kind switch
             {
+                _ when entry.From is not null => Move(),
                 RedoKind.Create => Create(),
+                RedoKind.Recreate => Recreate(),
                 RedoKind.Delete => Delete(),
                 _ => Write(),
             };
@@ -55,44 +64,62 @@ internal sealed class BaseCheck(RootFolder root, RedoEntry entry, LockedFile fil
 
         using (there.File)
         {
-            return HasFresh(there.File) ? (BaseState.Applied, null) : (BaseState.Damaged, Appeared(entry));
+            return IsApplied(there.File) ? (BaseState.Applied, null) : (BaseState.Damaged, Appeared(entry));
         }
     }
 
-    private (BaseState State, string? Damage) Delete()
+    private (BaseState State, string? Damage) Delete() => file.File switch
     {
-        if (file.File is null)
-        {
-            return (BaseState.Applied, null);
-        }
+        null => MayHaveBegun ? (BaseState.Applied, null) : Removed(),
+        var there => IsBase(entry, there) ? (BaseState.Unapplied, null) : Changed(),
+    };
 
-        return IsBase(file.File) ? (BaseState.Unapplied, null) : Changed();
-    }
-
-    private (BaseState State, string? Damage) Write()
+    /// <summary>The base may have the new content, and still has to make way.</summary>
+    private (BaseState State, string? Damage) Recreate() => file.File switch
     {
-        if (file.File is null)
+        null => MayHaveBegun ? (BaseState.Unapplied, null) : Removed(),
+        var there when IsBase(entry, there) => (BaseState.Unapplied, null),
+        var there => entry.From is null && IsApplied(there) ? (BaseState.Applied, null) : Changed(),
+    };
+
+    private (BaseState State, string? Damage) Write() => file.File switch
+    {
+        null => Removed(),
+        var there when IsApplied(there) => (BaseState.Applied, null),
+        var there => IsBase(entry, there) || (MayBeOwn(there) && IsHalfWritten(there))
+            ? (BaseState.Unapplied, null)
+            : Changed(),
+    };
+
+    /// <summary>The hidden link to a moved file is durable before the commit begins, and ends as its name.</summary>
+    private (BaseState State, string? Damage) Move()
+    {
+        RedoEntry? source = image.SourceOf(entry);
+        using SafeFileHandle? there = root.Open(entry.Path)?.File;
+        using SafeFileHandle? link = NewFiles.Find(root, image.Key, entry.Path);
+        bool isNamed = MayHaveBegun && there is not null && (link is null || root.Names(entry.Path, link));
+        if (source is null || (isNamed ? there : link) is not { } moved || !IsBase(source, moved))
         {
-            return (
-                BaseState.Damaged,
-                $"'{entry.Path}' was removed by another program after its update was prepared; it was left as it is.");
+            return (BaseState.Damaged, $"'{entry.From}' was changed by another program before its move to "
+                + $"'{entry.Path}' was complete.");
         }
 
-        if (HasFresh(file.File))
-        {
-            return (BaseState.Applied, null);
-        }
-
-        return IsBase(file.File) || (recovered && IsHalfWritten(file.File)) ? (BaseState.Unapplied, null) : Changed();
+        return isNamed ? (BaseState.Applied, null)
+            : entry.Kind == RedoKind.Recreate ? Recreate()
+            : there is null ? (BaseState.Unapplied, null)
+            : (BaseState.Damaged, Appeared(entry));
     }
 
-    private bool HasFresh(SafeFileHandle there) => FileStat.Of(there).Size == entry.Length
+    private bool MayBeOwn(SafeFileHandle there) => MayHaveBegun && FileStat.Of(there).ModifiedNs < ownUntilNs;
+
+    private bool IsApplied(SafeFileHandle there) => MayBeOwn(there) && FileStat.Of(there).Size == entry.Length
         && entry.Ranges.All(range => FilePieces.AreIn(there, range.Offset, range.Content.Span));
 
-    private bool IsBase(SafeFileHandle there) => FileStat.Of(there).Size == entry.BaseSize && (entry.BaseHash is []
-        ? entry.Ranges.All(range => range.Sectors.Sums.AsSpan().SequenceEqual(
+    private static bool IsBase(RedoEntry of, SafeFileHandle there) => FileStat.Of(there) is var stat
+        && stat.Size == of.BaseSize && of.Stamp?.Fits(stat) != false && (of.BaseHash is []
+        ? of.Ranges.All(range => range.Sectors.Sums.AsSpan().SequenceEqual(
             BaseSectors.Of(there, range.Offset, range.BaseLength, range.Length).Sums))
-        : ContentHash.Of(there).AsSpan().SequenceEqual(entry.BaseHash));
+        : ContentHash.Of(there).AsSpan().SequenceEqual(of.BaseHash));
 
     private bool IsHalfWritten(SafeFileHandle there)
     {
@@ -105,6 +132,8 @@ internal sealed class BaseCheck(RootFolder root, RedoEntry entry, LockedFile fil
 
     private (BaseState State, string? Damage) Changed() => (
         BaseState.Damaged,
-        $"'{entry.Path}' was changed by a program that takes no lock after its update was prepared; it was left as it "
-        + "is.");
+        $"'{entry.Path}' was changed by another program after its update was prepared; it was left as it is.");
+
+    private (BaseState State, string? Damage) Removed() => (
+        BaseState.Damaged, $"'{entry.Path}' was removed by another program after its update was prepared.");
 }

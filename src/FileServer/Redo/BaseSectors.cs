@@ -23,7 +23,7 @@ internal sealed record BaseSectors(byte[] Sums, byte[] Edge)
     }
 
     /// <summary>Of a range of a file.</summary>
-    internal static BaseSectors Of(SafeFileHandle file, int offset, int baseSize, int freshLength)
+    internal static BaseSectors Of(SafeFileHandle file, long offset, int baseSize, int freshLength)
     {
         using FilePieces pieces = new(file, offset, baseSize);
         BaseSectors sectors = For(baseSize, freshLength);
@@ -40,7 +40,7 @@ internal sealed record BaseSectors(byte[] Sums, byte[] Edge)
         ExplainsSize(current.Length, baseSize, fresh.Length) && ExplainsPart(0, current, baseSize, fresh);
 
     /// <summary>The same of a range of a file, of which there are so many bytes now.</summary>
-    internal bool Explain(SafeFileHandle current, int offset, long now, long baseSize, ReadOnlySpan<byte> fresh)
+    internal bool Explain(SafeFileHandle current, long offset, long now, long baseSize, ReadOnlySpan<byte> fresh)
     {
         using FilePieces pieces = new(current, offset, now);
         if (!ExplainsSize(now, baseSize, fresh.Length))
@@ -81,7 +81,7 @@ internal sealed record BaseSectors(byte[] Sums, byte[] Edge)
         }
     }
 
-    internal static bool ExplainsSize(long now, long baseSize, int freshLength) =>
+    internal static bool ExplainsSize(long now, long baseSize, long freshLength) =>
         now <= Math.Max(baseSize, freshLength) && now >= Math.Min(baseSize, freshLength);
 
     private bool ExplainsPart(long offset, ReadOnlySpan<byte> part, long baseSize, ReadOnlySpan<byte> fresh)

@@ -17,7 +17,7 @@ internal sealed class NewFiles(RootFolder root, NewName names)
     private const int VanishedMax = 10;
     private readonly CommitNeeds _needs = new(names);
 
-    /// <summary>Makes the file and its folders, and sets its space aside.</summary>
+    /// <summary>Makes the file and its folders, and sets its space aside. A moved file gets a hard link.</summary>
     internal void Reserve(BranchKey key, RedoEntry entry)
     {
         for (int vanished = 0; ; vanished++)
@@ -25,9 +25,15 @@ internal sealed class NewFiles(RootFolder root, NewName names)
             using SafeFileHandle folder = root.MakeParent(entry.Path);
             try
             {
+                if (entry.From is { } from)
+                {
+                    Link(from, folder, NameOf(key, entry.Path), entry.Path);
+                    return;
+                }
+
                 using SafeFileHandle file = Open(key, entry.Path, folder);
                 _needs.TryNewFile(folder, file, NameOf(key, entry.Path));
-                Disk.Reserve(file, entry.Length, Path.Combine(root.FilePathText, entry.Path.Text));
+                Disk.Reserve(file, 0, entry.Length, Path.Combine(root.FilePathText, entry.Path.Text));
                 return;
             }
             catch (IOException failure) when (
@@ -43,13 +49,24 @@ internal sealed class NewFiles(RootFolder root, NewName names)
         Folder.OpenOrMake(folder, NameOf(key, path), Mode, out SystemError error)
         ?? throw error.As($"'{path}' cannot be created");
 
-    /// <summary>Gives the file its own name; false when another program was faster, and the file is gone.</summary>
-    internal bool GiveName(BranchKey key, FilePath path, SafeFileHandle folder, SafeFileHandle file)
+    /// <summary>Opens the file under that name; null if there is none.</summary>
+    internal static SafeFileHandle? Find(RootFolder root, BranchKey key, FilePath path)
     {
-        bool given = names.Give(folder, NameOf(key, path), path.Name, file);
-        if (!given)
+        using SafeFileHandle? folder = root.OpenParent(path);
+        string name = NameOf(key, path);
+        return folder is null || FileStat.Of(folder, name) is null ? null : Folder.OpenToRead(folder, name);
+    }
+
+    /// <summary>The file's path until Commit, for the operator.</summary>
+    internal static string PathOf(BranchKey key, FilePath path) => path.Text[..^path.Name.Length] + NameOf(key, path);
+
+    /// <summary>Gives the file its own name; false when another program was faster. Only a moved file stays.</summary>
+    internal bool GiveName(BranchKey key, RedoEntry entry, SafeFileHandle folder, SafeFileHandle file)
+    {
+        bool given = names.Give(folder, NameOf(key, entry.Path), entry.Path.Name, file);
+        if (!given && entry.From is null)
         {
-            Folder.Remove(folder, NameOf(key, path));
+            Folder.Remove(folder, NameOf(key, entry.Path));
         }
 
         return given;
@@ -88,7 +105,7 @@ internal sealed class NewFiles(RootFolder root, NewName names)
     /// <summary>Flushes the removals of a rollback. Nobody would repeat them once its image is gone.</summary>
     internal void ForceRemovals(RedoImage image)
     {
-        IEnumerable<FilePath> removed = image.Entries.Where(entry => entry.Kind == RedoKind.Create)
+        IEnumerable<FilePath> removed = image.Entries.Where(entry => entry.IsNew)
             .Select(entry => entry.Path).Concat(image.Folders.Select(FilePath.Parse));
         foreach (FilePath path in removed.DistinctBy(path => path.Text[..^path.Name.Length]))
         {
@@ -105,6 +122,19 @@ internal sealed class NewFiles(RootFolder root, NewName names)
                 // Something else stands in its place.
             }
         }
+    }
+
+    /// <summary>A file that is missing gets no link. The check before the commit reports that.</summary>
+    private void Link(FilePath from, SafeFileHandle folder, string name, FilePath to)
+    {
+        using SafeFileHandle? source = root.OpenParent(from);
+        if (source is not null && FileStat.Of(source, from.Name) is not null
+            && Folder.Link(source, from.Name, folder, name) is { Problem: not (Problem.None or Problem.Taken) } error)
+        {
+            throw error.As($"'{from}' cannot be moved to '{to}', which needs one file system with hard links");
+        }
+
+        Folder.ForceIfKnown(folder, $"of '{to}'");
     }
 
     private static string NameOf(BranchKey key, FilePath path) => FilePath.OwnPrefix + Convert.ToHexStringLower(

@@ -18,7 +18,7 @@ internal sealed class NewName(bool canRename = true)
             return IsDone(error, to);
         }
 
-        bool isGiven = IsDone(Folder.Link(folder, from, to), to) || IsNamed(folder, to, file);
+        bool isGiven = IsDone(Folder.Link(folder, from, folder, to), to) || IsNamed(folder, to, file);
         if (isGiven)
         {
             Folder.Remove(folder, from);

@@ -1,3 +1,4 @@
+using Ccr.FileServer.Redo;
 using Ccr.Resources.Files.Locks;
 using Ccr.Resources.Files.Store;
 using Microsoft.Win32.SafeHandles;
@@ -5,16 +6,16 @@ using Microsoft.Win32.SafeHandles;
 namespace Ccr.Resources.Files.Redo;
 
 /// <summary>How far an image could be applied.</summary>
-/// <param name="Applied">Files that now are as the image wants them.</param>
 /// <param name="Damages">A sentence for each file that another program changed; those are left as they are.</param>
-internal sealed record ApplyResult(int Applied, IReadOnlyList<string> Damages);
+internal sealed record ApplyResult(IReadOnlyList<(RedoEntry Entry, string Text)> Damages);
 
 /// <summary>
 /// Carries out a forced image, in place and under the action's locks (SEM-20). It may be cut short at any point and
 /// done again. A file whose base is another is never overwritten: that is heuristic damage.
 /// </summary>
 internal sealed class RedoApplier(
-    RootFolder root, FileLockTable locks, NewName names, DiskThreads disk, Action<FaultPoint> fault)
+    RootFolder root, FileLockTable locks, NewName names, DiskThreads disk, Action<FaultPoint> fault,
+    FileWriter writer)
 {
     private const int PageOctets = 4_096;
 
@@ -32,23 +33,26 @@ internal sealed class RedoApplier(
     {
         foreach (RedoEntry entry in image.Entries)
         {
-            switch (entry.Kind)
+            if (entry.Kind is RedoKind.Delete or RedoKind.Recreate)
             {
-                case RedoKind.Write:
-                    Disk.Reserve(owner.Held[entry.Path.Text].File!, entry.Length, WholePath(entry));
-                    break;
-                case RedoKind.Create:
-                    _newFiles.Reserve(image.Key, entry);
-                    break;
-                default:
-                    using (SafeFileHandle? folder = root.OpenParent(entry.Path))
-                    {
-                        CommitNeeds.CheckRemovable(folder, entry.Path);
-                    }
+                using SafeFileHandle? folder = root.OpenParent(entry.Path);
+                CommitNeeds.CheckRemovable(folder, entry.Path);
+            }
 
-                    break;
+            if (entry.IsNew)
+            {
+                _newFiles.Reserve(image.Key, entry);
+            }
+            else if (entry is { Kind: RedoKind.Write, Stamp: null }) // a reservation would change the file's time
+            {
+                foreach (RedoRange range in entry.Ranges)
+                {
+                    Disk.Reserve(owner.Held[entry.Path.Text].File!, range.Offset, range.Length, WholePath(entry));
+                }
             }
         }
+
+        fault(FaultPoint.SpaceReserved);
     }
 
     /// <summary>Gives back what <see cref="Reserve"/> set aside.</summary>
@@ -59,11 +63,11 @@ internal sealed class RedoApplier(
             if (entry.Kind == RedoKind.Write && entry.Length > entry.BaseSize
                 && owner.Held.GetValueOrDefault(entry.Path.Text)?.File is { } file
                 && FileStat.Of(file) is var stat && stat.Size == entry.BaseSize
-                && stat.Reserved >= stat.Size + PageOctets)
+                && (stat.Reserved >= stat.Size + PageOctets || stat.Reserved < stat.Size))
             {
                 Disk.SetLength(file, stat.Size, WholePath(entry));
             }
-            else if (entry.Kind == RedoKind.Create)
+            else if (entry.IsNew)
             {
                 _newFiles.Remove(image.Key, entry.Path);
             }
@@ -77,40 +81,80 @@ internal sealed class RedoApplier(
     /// <param name="image">The image, with its contents.</param>
     /// <param name="owner">The action, which holds all the files exclusively.</param>
     /// <param name="recovered">True after a restart: an earlier try may have been cut short.</param>
-    internal async Task<ApplyResult> ApplyAsync(RedoImage image, LockOwner owner, bool recovered)
+    /// <param name="ownUntilNs">Only a change before this time can be one of that try.</param>
+    /// <param name="begin">Called after the checks, before the first change.</param>
+    internal async Task<ApplyResult> ApplyAsync(
+        RedoImage image, LockOwner owner, bool recovered, long ownUntilNs, Action begin)
     {
-        List<string> damages = [];
+        if (recovered && ownUntilNs == long.MinValue)
+        {
+            LinkAgain(image);
+        }
+
+        List<(RedoEntry Entry, string Text)> damages = [];
         List<(RedoEntry Entry, bool Write)> sound = [];
         foreach (RedoEntry entry in image.Entries)
         {
-            (BaseState state, string? damage) = Check(entry, owner.Held[entry.Path.Text], recovered);
+            (BaseState state, string? damage) = Check(image, entry, owner.Held[entry.Path.Text], ownUntilNs);
             if (damage is null)
             {
                 sound.Add((entry, state == BaseState.Unapplied));
             }
             else
             {
-                damages.Add(damage);
-            }
-
-            if (entry.Kind == RedoKind.Create && state != BaseState.Unapplied)
-            {
-                _newFiles.Remove(image.Key, entry.Path);
+                damages.Add((entry, damage));
             }
         }
 
+        KeepSources(image, sound, damages);
         fault(FaultPoint.BeforeApply);
-        WriteInPlace(sound, owner);
-        await ForceInPlaceAsync(sound, owner).ConfigureAwait(true);
-        await ChangeNamesAsync(image.Key, sound, owner, damages).ConfigureAwait(true);
-        return new ApplyResult(image.Entries.Count - damages.Count, damages);
+        begin();
+        foreach (RedoEntry entry in sound.Where(one => !one.Write).Select(one => one.Entry)
+            .Concat(damages.Select(one => one.Entry).Where(one => one.From is null)).Where(one => one.IsNew))
+        {
+            _newFiles.Remove(image.Key, entry.Path);
+        }
+
+        await WriteInPlaceAsync(sound, owner).ConfigureAwait(true);
+        await ChangeNamesAsync(image, sound, owner, recovered, damages).ConfigureAwait(true);
+        return new ApplyResult([.. damages.Select(one => one.Entry.From is null ? one : (one.Entry,
+            $"{one.Text} The moved file may also be at '{NewFiles.PathOf(image.Key, one.Entry.Path)}'."))]);
+    }
+
+    /// <summary>A file that cannot be moved to its new path stays at the old one.</summary>
+    private static void KeepSources(
+        RedoImage image, List<(RedoEntry Entry, bool Write)> sound, List<(RedoEntry Entry, string Text)> damages)
+    {
+        for (int i = 0; i < damages.Count; i++)
+        {
+            if (image.SourceOf(damages[i].Entry) is { } source && sound.Remove((source, true)))
+            {
+                damages.Add((source, $"'{source.Path}' was left as it is."));
+            }
+        }
+    }
+
+    /// <summary>A one-phase decision may be durable without the links to its moved files.</summary>
+    private void LinkAgain(RedoImage image)
+    {
+        foreach (RedoEntry entry in image.Entries.Where(entry => entry.From is not null))
+        {
+            try
+            {
+                _newFiles.Reserve(image.Key, entry);
+            }
+            catch (StoreRefusedException)
+            {
+                // A directory has become something else. The check reports that.
+            }
+        }
     }
 
     /// <summary>
     /// Another program may have put a file of the same content in the promised one's place, from a backup for example:
     /// then that one is updated, under a lock as well.
     /// </summary>
-    private (BaseState State, string? Damage) Check(RedoEntry entry, LockedFile file, bool recovered)
+    private (BaseState State, string? Damage) Check(RedoImage image, RedoEntry entry, LockedFile file, long ownUntilNs)
     {
         bool isLocked;
         try
@@ -122,24 +166,29 @@ internal sealed class RedoApplier(
             return (BaseState.Damaged, $"{noFile.Message} It was left as it is.");
         }
 
-        (BaseState State, string? Damage) found = new BaseCheck(root, entry, file, recovered).Run();
+        (BaseState State, string? Damage) found = new BaseCheck(root, image, entry, file, ownUntilNs).Run();
         return isLocked || found.State == BaseState.Damaged ? found : throw new IOException(
             $"Another process has locked '{entry.Path}', which has replaced the prepared file.");
     }
 
-    private void WriteInPlace(List<(RedoEntry Entry, bool Write)> sound, LockOwner owner)
+    /// <summary>
+    /// A file that seems to have its new content is written too. After a failed flush, the system's cache has content
+    /// that no later flush writes. All are written before the first is forced, so that they can be forced together.
+    /// </summary>
+    private async Task WriteInPlaceAsync(List<(RedoEntry Entry, bool Write)> sound, LockOwner owner)
     {
-        foreach ((RedoEntry entry, bool write) in sound)
+        List<(SafeFileHandle File, string Name)> written = [];
+        foreach ((RedoEntry entry, bool isUnapplied) in sound)
         {
-            if (entry.Kind == RedoKind.Write && write)
+            if ((entry.Kind == RedoKind.Write || (entry is { IsNew: true, From: null } && !isUnapplied))
+                && owner.Held[entry.Path.Text].File is { } file)
             {
-                SafeFileHandle file = owner.Held[entry.Path.Text].File!;
                 foreach (RedoRange range in entry.Ranges)
                 {
                     int half = range.Length / 2 / PageOctets * PageOctets;
-                    Disk.WriteAt(file, range.Offset, range.Content.Span[..half], WholePath(entry));
+                    writer.WriteAt(file, range.Offset, range.Content.Span[..half], WholePath(entry));
                     fault(FaultPoint.HalfApplied);
-                    Disk.WriteAt(file, range.Offset + half, range.Content.Span[half..], WholePath(entry));
+                    writer.WriteAt(file, range.Offset + half, range.Content.Span[half..], WholePath(entry));
                 }
 
                 if (entry.Length < entry.BaseSize)
@@ -147,26 +196,20 @@ internal sealed class RedoApplier(
                     Disk.SetLength(file, entry.Length, WholePath(entry));
                 }
 
+                written.Add((file, entry.Path.Text));
                 fault(FaultPoint.BetweenApplies);
             }
         }
 
         fault(FaultPoint.FilesWritten);
-    }
-
-    /// <summary>All are written before the first is forced, so that the file system can force them together.</summary>
-    private async Task ForceInPlaceAsync(List<(RedoEntry Entry, bool Write)> sound, LockOwner owner)
-    {
-        await ForceAsync([.. from one in sound
-                             let file = owner.Held[one.Entry.Path.Text].File
-                             where one.Entry.Kind != RedoKind.Delete && file is not null
-                             select (file, one.Entry.Path.Text)]).ConfigureAwait(true);
+        await ForceAsync(written).ConfigureAwait(true);
         fault(FaultPoint.FilesForced);
     }
 
     /// <summary>A new file is whole, flushed and locked before it has its name, so a reader finds all of it.</summary>
     private async Task ChangeNamesAsync(
-        BranchKey key, List<(RedoEntry Entry, bool Write)> sound, LockOwner owner, List<string> damages)
+        RedoImage image, List<(RedoEntry Entry, bool Write)> sound, LockOwner owner, bool recovered,
+        List<(RedoEntry Entry, string Text)> damages)
     {
         Dictionary<string, SafeFileHandle> folders = new(StringComparer.Ordinal);
         Dictionary<string, SafeFileHandle> created = new(StringComparer.Ordinal);
@@ -175,37 +218,45 @@ internal sealed class RedoApplier(
         {
             foreach ((RedoEntry entry, bool write) in sound.Where(one => one.Entry.Kind != RedoKind.Write))
             {
-                if (FolderOf(entry, folders, damages) is { } folder && write)
+                if (FolderOf(entry, folders, recovered, damages) is { } folder && write)
                 {
                     changes.Add((entry, folder));
-                    if (entry.Kind == RedoKind.Create)
+                    if (entry.IsNew)
                     {
-                        Fill(entry, created[entry.Path.Text] = NewFiles.Open(key, entry.Path, folder));
+                        Fill(entry, created[entry.Path.Text] = NewFiles.Open(image.Key, entry.Path, folder));
                     }
                 }
             }
 
-            await ForceAsync([.. created.Select(one => (one.Value, one.Key))]).ConfigureAwait(true);
-            foreach ((RedoEntry entry, SafeFileHandle folder) in changes)
+            await ForceAsync([.. changes.Where(one => one.Entry is { IsNew: true, From: null })
+                .Select(one => (created[one.Entry.Path.Text], one.Entry.Path.Text))]).ConfigureAwait(true);
+            foreach ((RedoEntry entry, SafeFileHandle folder) in changes.Where(it => it.Entry.Kind != RedoKind.Create))
             {
-                if (entry.Kind == RedoKind.Delete)
-                {
-                    Folder.Remove(folder, entry.Path.Name);
-                }
-                else if (GiveName(key, entry, folder, created[entry.Path.Text], owner))
+                Folder.Remove(folder, entry.Path.Name);
+                fault(FaultPoint.FileNamed);
+            }
+
+            if (image.HasMoves)
+            {
+                // A start could not lock a file under both of its names.
+                await ForceFoldersAsync(folders).ConfigureAwait(true);
+            }
+
+            foreach ((RedoEntry entry, SafeFileHandle folder) in changes.Where(one => one.Entry.IsNew))
+            {
+                if (GiveName(image.Key, entry, folder, created[entry.Path.Text], owner))
                 {
                     created.Remove(entry.Path.Text);
                 }
                 else
                 {
-                    damages.Add(BaseCheck.Appeared(entry));
+                    damages.Add((entry, BaseCheck.Appeared(entry)));
                 }
 
                 fault(FaultPoint.FileNamed);
             }
 
-            await disk.ForEachAsync(folders.ToList(), one => Folder.ForceIfKnown(one.Value, one.Key))
-                .ConfigureAwait(true);
+            await ForceFoldersAsync(folders).ConfigureAwait(true);
             fault(FaultPoint.FoldersForced);
         }
         finally
@@ -214,18 +265,23 @@ internal sealed class RedoApplier(
         }
     }
 
-    private SafeFileHandle? FolderOf(RedoEntry entry, Dictionary<string, SafeFileHandle> open, List<string> damages)
+    private Task ForceFoldersAsync(Dictionary<string, SafeFileHandle> folders) =>
+        disk.ForEachAsync(folders.ToList(), one => Folder.ForceIfKnown(one.Value, one.Key));
+
+    private SafeFileHandle? FolderOf(
+        RedoEntry entry, Dictionary<string, SafeFileHandle> open, bool recovered,
+        List<(RedoEntry Entry, string Text)> damages)
     {
         string name = entry.Path.Text[..^entry.Path.Name.Length];
         try
         {
             SafeFileHandle? folder = open.GetValueOrDefault(name)
-                ?? (entry.Kind == RedoKind.Create ? root.MakeParent(entry.Path) : root.OpenParent(entry.Path));
+                ?? (entry.IsNew ? root.MakeParent(entry.Path, forcesAll: recovered) : root.OpenParent(entry.Path));
             return folder is null ? null : open[name] = folder;
         }
         catch (StoreRefusedException noFolder)
         {
-            damages.Add(noFolder.Message);
+            damages.Add((entry, noFolder.Message));
             return null;
         }
     }
@@ -233,7 +289,12 @@ internal sealed class RedoApplier(
     /// <summary>The file is not emptied first, because that would give back the space that was set aside.</summary>
     private void Fill(RedoEntry entry, SafeFileHandle file)
     {
-        Disk.WriteAt(file, 0, entry.Ranges[0].Content.Span, WholePath(entry));
+        if (entry.From is not null)
+        {
+            return;
+        }
+
+        writer.WriteAt(file, 0, entry.Ranges[0].Content.Span, WholePath(entry));
         if (FileStat.Of(file).Size > entry.Length)
         {
             Disk.SetLength(file, entry.Length, WholePath(entry));
@@ -243,8 +304,14 @@ internal sealed class RedoApplier(
     /// <summary>True if the file has its name. It belongs to the lock table then.</summary>
     private bool GiveName(BranchKey key, RedoEntry entry, SafeFileHandle folder, SafeFileHandle file, LockOwner owner)
     {
+        if (entry.From is { } from && owner.Held[from.Text] is { File: { } old } source
+            && FileStat.Of(old).Inode == FileStat.Of(file).Inode)
+        {
+            locks.Adopt(source, null); // its lock passes to the new path
+        }
+
         _ = OsLock.TryTake(file);
-        bool isGiven = _newFiles.GiveName(key, entry.Path, folder, file);
+        bool isGiven = _newFiles.GiveName(key, entry, folder, file);
         if (isGiven)
         {
             locks.Adopt(owner.Held[entry.Path.Text], file);
@@ -257,7 +324,7 @@ internal sealed class RedoApplier(
 
     private Task ForceAsync(List<(SafeFileHandle File, string Name)> files) => disk.ForEachAsync(files, one =>
     {
-        Disk.Force(one.File, one.Name);
+        writer.Force(one.File, one.Name);
         Interlocked.Increment(ref _fileForces);
     });
 }

@@ -10,12 +10,13 @@ internal static class RedoBuilder
 {
     /// <summary>The image with its entries, by path; none for updates that change nothing after all.</summary>
     /// <exception cref="StoreRefusedException">Another program changed a file in spite of its locks.</exception>
-    internal static RedoImage Build(RedoImage image, IEnumerable<FileUpdate> updates, LockOwner owner, RootFolder root)
+    internal static RedoImage Build(RedoImage image, List<FileUpdate> updates, LockOwner owner, RootFolder root)
     {
         List<RedoEntry> entries = [];
+        HashSet<FileUpdate?> moved = [.. updates.Select(update => update.From)];
         foreach (FileUpdate update in updates.OrderBy(update => update.Path.Text, StringComparer.Ordinal))
         {
-            if (EntryOf(update, owner.Held[update.Path.Text], root) is { } entry)
+            if (EntryOf(update, owner.Held[update.Path.Text], root, moved.Contains(update)) is { } entry)
             {
                 entries.Add(entry);
             }
@@ -25,7 +26,7 @@ internal static class RedoBuilder
     }
 
     /// <summary>Null where nothing is changed.</summary>
-    private static RedoEntry? EntryOf(FileUpdate update, LockedFile file, RootFolder root)
+    private static RedoEntry? EntryOf(FileUpdate update, LockedFile file, RootFolder root, bool isMoved)
     {
         if (!update.Existed)
         {
@@ -35,25 +36,35 @@ internal static class RedoBuilder
             }
 
             CheckMissing(update, root);
-            return new RedoEntry(update.Path, RedoKind.Create, 0, update.Length, [.. update.Ranges()]);
+            return new RedoEntry(update.Path, RedoKind.Create, 0, update.Length, [.. update.Ranges()])
+            {
+                From = update.From?.Path,
+            };
         }
 
-        if (file.File is not { } there || !root.Names(update.Path, there) || FileStat.Of(there).Size != update.BaseSize)
+        if (file.File is not { } there || !root.Names(update.Path, there) || FileStat.Of(there).Size != update.BaseSize
+            || update.Stamp?.Fits(FileStat.Of(there)) == false)
         {
             throw Changed(update);
         }
 
         RedoRange[] ranges = [.. update.Ranges().Select(range => WithCheckedBase(update, range, there))];
-        bool isSame = update.Exists && update.Length == update.BaseSize
+        RedoKind kind = !update.Exists ? RedoKind.Delete
+            : isMoved || update.From is not null ? RedoKind.Recreate
+            : RedoKind.Write;
+        bool isSame = kind == RedoKind.Write && update.Length == update.BaseSize
             && ranges.All(range => FilePieces.AreIn(there, range.Offset, range.Content.Span));
-        RedoKind kind = update.Exists ? RedoKind.Write : RedoKind.Delete;
-        return isSame ? null : new RedoEntry(update.Path, kind, update.BaseSize, update.Length, ranges);
+        return isSame ? null : new RedoEntry(update.Path, kind, update.BaseSize, update.Length, ranges)
+        {
+            From = update.From?.Path,
+            Stamp = ranges is [var whole] && whole.BaseLength < update.BaseSize ? update.Stamp : null,
+        };
     }
 
     private static RedoRange WithCheckedBase(FileUpdate update, RedoRange range, SafeFileHandle file)
     {
         BaseSectors now = BaseSectors.Of(file, range.Offset, range.BaseLength, range.Length);
-        return now.Sums.AsSpan().SequenceEqual(range.Sectors.Sums)
+        return now.Sums.AsSpan().StartsWith(range.Sectors.Sums)
             ? range with { Sectors = now }
             : throw Changed(update);
     }

@@ -14,9 +14,14 @@ internal static class RedoCodec
 {
     /// <summary>Octets before the head.</summary>
     internal const int PreludeOctets = 16;
+
+    /// <summary>The format of the images that this release writes.</summary>
+    internal const int Format = 3;
     private const int HeadOctetsMax = 256 << 20;
-    private const int RangesMax = FileLimits.FileOctetsMax / BaseSectors.SectorOctets;
-    private const long ImageMagic = 0x32_4F_44_45_52_52_43_43; // CCRREDO2
+    private const int RangesMax = FileLimits.BranchOctetsMax / BaseSectors.SectorOctets;
+    private const long ImageMagic = 0x33_4F_44_45_52_52_43_43; // CCRREDO3
+    private const long PointerMagic = 0x31_45_4C_49_46_52_43_43; // CCRFILE1
+    private const long SmallFilesMagic = 0x32_4F_44_45_52_52_43_43; // CCRREDO2
     private const long WholeFilesMagic = 0x31_4F_44_45_52_52_43_43; // CCRREDO1
     private const long OutcomeMagic = 0x31_54_55_4F_52_52_43_43;
 
@@ -26,6 +31,15 @@ internal static class RedoCodec
         Frame(ImageMagic, writer => WriteHead(writer, image)),
         .. image.Entries.SelectMany(entry => entry.Ranges).Select(range => range.Content),
     ];
+
+    /// <summary>The record of an image that has a file of its own: its head, without entries.</summary>
+    internal static byte[] WritePointer(RedoImage image) =>
+        Frame(PointerMagic, writer => WriteHead(writer, image with { Entries = [], Folders = [] }));
+
+    internal static bool IsPointer(ReadOnlySpan<byte> octets) => MagicOf(octets) == PointerMagic;
+
+    /// <summary>True for an image of a release up to 0.7.0.</summary>
+    internal static bool IsFormer(ReadOnlySpan<byte> octets) => MagicOf(octets) is SmallFilesMagic or WholeFilesMagic;
 
     /// <summary>An outcome, whole.</summary>
     internal static byte[] WriteOutcome(KeptOutcome outcome) => Frame(OutcomeMagic, writer =>
@@ -45,8 +59,9 @@ internal static class RedoCodec
 
     /// <summary>Reads prelude and head of an image, its contents left out; null when they are damaged.</summary>
     internal static RedoImage? ReadHead(ReadOnlyMemory<byte> octets) =>
-        Unframe(octets.Span, ImageMagic, reader => ReadHead(reader, ReadEntry))
-        ?? Unframe(octets.Span, WholeFilesMagic, reader => ReadHead(reader, ReadWholeFile));
+        Unframe(octets.Span, IsPointer(octets.Span) ? PointerMagic : ImageMagic, reader => ReadHead(reader, ReadEntry))
+        ?? Unframe(octets.Span, SmallFilesMagic, reader => ReadHead(reader, ReadSmallFile) with { Format = 2 })
+        ?? Unframe(octets.Span, WholeFilesMagic, reader => ReadHead(reader, ReadWholeFile) with { Format = 1 });
 
     /// <summary>Reads an image with its contents; null when it is damaged.</summary>
     internal static RedoImage? ReadImage(ReadOnlyMemory<byte> octets)
@@ -78,6 +93,9 @@ internal static class RedoCodec
         return image with { Entries = entries };
     }
 
+    private static long MagicOf(ReadOnlySpan<byte> octets) =>
+        octets.Length < PreludeOctets ? 0 : BitConverter.ToInt64(octets);
+
     private static byte[] ChecksumOf(ReadOnlySpan<byte> content) => BitConverter.GetBytes(Crc32C.Of(content));
 
     private static bool IsWhole(RedoRange range, ReadOnlySpan<byte> content) => content.IsEmpty
@@ -105,6 +123,15 @@ internal static class RedoCodec
                 WriteOctets(writer, range.Sectors.Edge);
                 WriteOctets(writer, ChecksumOf(range.Content.Span));
             }
+
+            writer.Write(entry.From?.Text ?? "");
+            writer.Write(entry.Stamp is not null);
+            if (entry.Stamp is { } stamp)
+            {
+                writer.Write(stamp.Inode);
+                writer.Write(stamp.BornNs);
+                writer.Write(stamp.ModifiedNs);
+            }
         }
 
         writer.Write(image.Folders.Count);
@@ -127,13 +154,24 @@ internal static class RedoCodec
         return new RedoImage(key, promised, decided, entries) { Folders = ReadFolders(reader) };
     }
 
-    private static RedoEntry ReadEntry(BinaryReader reader, FilePath path, RedoKind kind)
+    private static RedoEntry ReadEntry(BinaryReader reader, FilePath path, RedoKind kind) =>
+        ReadRanges(reader, path, kind, reader.ReadInt64) with
+        {
+            From = reader.ReadString() is { Length: > 0 } from ? FilePath.Parse(from) : null,
+            Stamp = reader.ReadBoolean() ? new(reader.ReadUInt64(), reader.ReadInt64(), reader.ReadInt64()) : null,
+        };
+
+    /// <summary>An entry of format 2, whose sizes and offsets have four bytes.</summary>
+    private static RedoEntry ReadSmallFile(BinaryReader reader, FilePath path, RedoKind kind) =>
+        ReadRanges(reader, path, kind, () => ReadSize(reader));
+
+    private static RedoEntry ReadRanges(BinaryReader reader, FilePath path, RedoKind kind, Func<long> readOffset)
     {
-        int baseSize = ReadSize(reader), length = ReadSize(reader);
+        long baseSize = readOffset(), length = readOffset();
         RedoRange[] ranges = new RedoRange[Checked(reader.ReadInt32(), RangesMax)];
         for (int i = 0; i < ranges.Length; i++)
         {
-            ranges[i] = new(ReadSize(reader), ReadSize(reader), ReadSize(reader), ReadSectors(reader), default)
+            ranges[i] = new(readOffset(), ReadSize(reader), ReadSize(reader), ReadSectors(reader), default)
             {
                 Checksum = ReadOctets(reader),
             };

@@ -16,6 +16,7 @@ internal sealed class FileBranches(FileStore store) : IBranchResource
     {
         BranchAnswer answer =
             await store.PrepareAsync(branch.Action, branch.Branch, branch.Manager).ConfigureAwait(false);
+        branch.Prepared = store.PositionOf(branch.Action, branch.Branch);
         return answer.Kind switch
         {
             AnswerKind.Ready => BranchVote.Ready,
@@ -27,7 +28,8 @@ internal sealed class FileBranches(FileStore store) : IBranchResource
 
     /// <inheritdoc/>
     public async ValueTask<BranchEnd> CommitAsync(BranchContext branch, CancellationToken cancellation) => EndOf(
-        branch, await store.CommitAsync(branch.Action, branch.Branch, branch.Manager).ConfigureAwait(false));
+        branch,
+        await store.CommitAsync(branch.Action, branch.Branch, branch.Manager, branch.Prepared).ConfigureAwait(false));
 
     /// <inheritdoc/>
     public async ValueTask<BranchEnd> RollbackAsync(BranchContext branch, CancellationToken cancellation) => EndOf(

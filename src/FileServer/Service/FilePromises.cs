@@ -1,4 +1,5 @@
 using Ccr.Client;
+using Ccr.FileServer.Service;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Files.Service;
@@ -15,12 +16,12 @@ internal sealed class FilePromises : IDisposable
 {
     private readonly FileStore _store;
     private readonly IDisposable _claim;
-    private readonly string _state;
+    private readonly FileServerOptions _node;
     private readonly List<string> _failures;
 
-    private FilePromises(FileStore store, IDisposable claim, string state, List<string> failures)
+    private FilePromises(FileStore store, IDisposable claim, FileServerOptions node, List<string> failures)
     {
-        (_state, _failures) = (state, failures);
+        (_node, _failures) = (node, failures);
         _store = store;
         _claim = claim;
     }
@@ -30,27 +31,32 @@ internal sealed class FilePromises : IDisposable
 
     /// <summary>Opens what the file Server of a node keeps; it must not run.</summary>
     /// <exception cref="IOException">It runs, or its folders cannot be used; the message is a sentence.</exception>
+    public static Task<FilePromises> OpenAsync(NodeLayout layout, ILogger logger, CancellationToken cancellation) =>
+        OpenAsync(new FileServerOptions { Data = layout.Root }, logger, cancellation);
+
+    /// <summary>The same with the directories of the Server's settings.</summary>
     public static async Task<FilePromises> OpenAsync(
-        NodeLayout layout, ILogger logger, CancellationToken cancellationToken)
+        FileServerOptions node, ILogger logger, CancellationToken cancellationToken)
     {
-        ArgumentNullException.ThrowIfNull(layout);
+        NodeLayout layout = new(node.Data);
         IDisposable claim = layout.Claim("files");
         try
         {
             List<string> failures = [];
             FileStoreOptions options = new()
             {
-                Root = layout.FilesDirectory,
-                StateFolder = layout.FilesStateDirectory,
+                Root = node.RootFolder,
+                StateFolder = node.StateFolder,
+                NotesFile = node.NotesFile,
                 Logger = logger,
                 Failed = failures.Add,
             };
             FileStore store = await FileStore.OpenAsync(options, cancellationToken).ConfigureAwait(false);
-            return new FilePromises(store, claim, options.StateFolder, failures);
+            return new FilePromises(store, claim, node, failures);
         }
         catch
         {
-            GiveToOwner(layout.FilesStateDirectory);
+            GiveToOwner(node);
             claim.Dispose();
             throw;
         }
@@ -75,17 +81,27 @@ internal sealed class FilePromises : IDisposable
         return promised.Length > 0;
     }
 
+    /// <inheritdoc cref="KeptRepair.ApplyAsync"/>
+    public Task ApplyAsync(string file, bool overwrites) =>
+        new KeptRepair(_store, _node.RootFolder, _node.StateFolder).ApplyAsync(file, overwrites);
+
     /// <summary>Lets the file Server start again.</summary>
     public void Dispose()
     {
         _store.Dispose();
-        GiveToOwner(_state);
+        GiveToOwner(_node);
         _claim.Dispose();
     }
 
     /// <summary>The Server could not open what root has created.</summary>
-    private static void GiveToOwner(string state)
+    private static void GiveToOwner(FileServerOptions node)
     {
+        string state = node.StateFolder;
+        if (File.Exists(node.NotesFile))
+        {
+            FileOwner.TakeFromFolder(node.NotesFile);
+        }
+
         EnumerationOptions below = new()
         {
             RecurseSubdirectories = true,

@@ -1,7 +1,9 @@
 using System.Text;
 using Ccr.Client;
 using Ccr.Protocol;
+using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
+using Ccr.Resources.Files.Store;
 using Ccr.Transport;
 
 namespace Ccr.Resources.Files;
@@ -55,6 +57,18 @@ internal sealed class FileServerOptions
 
     internal string StateFolder =>
         State is { Length: > 0 } state ? state : new NodeLayout(Data).FilesStateDirectory;
+
+    /// <summary>Each state directory has its own, so that a command on another one cannot change it.</summary>
+    internal string NotesFile => Path.Combine(
+        new NodeLayout(Data).Root,
+        Path.GetRelativePath(new NodeLayout(Data).FilesStateDirectory, StateFolder) is var other && other != "."
+            ? $"files.commits-{Crc32C.Of(Encoding.UTF8.GetBytes(other.TrimEnd(Path.DirectorySeparatorChar))):x8}"
+            : "files.commits");
+
+    /// <summary>Why a start would reject the directories, or null. A start creates only the default root.</summary>
+    internal string? DirectoryComplaint() => FileStore.WhyUnfit(RootFolder, StateFolder)
+        ?? (Directory.Exists(RootFolder) || Path.GetFullPath(RootFolder) == new NodeLayout(Data).FilesDirectory ? null
+            : $"The directory '{RootFolder}' of Files:Root does not exist: create it, or correct the setting.");
 
     /// <summary>What is wrong with these options, in a sentence that says what to do; null when nothing is.</summary>
     public string? Complaint()

@@ -1,4 +1,5 @@
 using Ccr.Client;
+using Ccr.Protocol.Messages;
 using Ccr.Resources.Files.Store;
 using Ccr.Transport;
 using Microsoft.Extensions.Logging;
@@ -59,6 +60,7 @@ internal sealed class FileService : IAsyncDisposable
                 Name = options.ServerName,
                 Root = options.RootFolder,
                 StateFolder = options.StateFolder,
+                NotesFile = options.NotesFile,
                 WaitLimitMs = options.WaitLimitMs,
                 WaitJitterPercent = options.WaitJitterPercent,
                 DiskThreads = options.DiskThreads,
@@ -126,6 +128,7 @@ internal sealed class FileService : IAsyncDisposable
                     Health = findings =>
                     {
                         Array.ForEach(watches, one => one.Check(findings));
+                        store.CheckJournal(findings);
                         store.ReadWaiters(findings);
                     },
                 },
@@ -152,7 +155,8 @@ internal sealed class FileService : IAsyncDisposable
             Name = options.ServerName,
             Kind = "files",
             Incarnation = store.Incarnation,
-            Addresses = addresses,
+            Addresses = [.. addresses, MoveFile.Announced],
+            Starts = store.Starts,
             ManagerSocket = layout.ManagerSocket,
             LocationSocket = layout.LocationSocket,
             ManagerSeen = store.ManagerSeen(),

@@ -6,9 +6,9 @@ namespace Ccr.Resources.Files.Store;
 /// <param name="Offset">Where it begins in the file.</param>
 /// <param name="Octets">Its content. What lies past the file's end is zero.</param>
 /// <param name="Sums">The <see cref="BaseSectors.Sums"/> of what it was read from.</param>
-internal sealed record ChangedRange(int Offset, byte[] Octets, byte[] Sums)
+internal sealed record ChangedRange(long Offset, byte[] Octets, byte[] Sums)
 {
-    internal int End => Offset + Octets.Length;
+    internal long End => Offset + Octets.Length;
 }
 
 /// <summary>The parts of a file that a transaction holds in memory, in order. They never overlap or move.</summary>
@@ -35,9 +35,9 @@ internal sealed class ChangedRanges
     }
 
     /// <summary>What no range covers between two offsets.</summary>
-    internal List<(int From, int To)> Gaps(int from, int to)
+    internal List<(long From, long To)> Gaps(long from, long to)
     {
-        List<(int From, int To)> gaps = [];
+        List<(long From, long To)> gaps = [];
         foreach (ChangedRange range in Between(from, to))
         {
             if (range.Offset > from)
@@ -57,26 +57,26 @@ internal sealed class ChangedRanges
     }
 
     /// <summary>Writes where there is no gap.</summary>
-    internal void Write(int offset, ReadOnlySpan<byte> content)
+    internal void Write(long offset, ReadOnlySpan<byte> content)
     {
         foreach (ChangedRange range in Between(offset, offset + content.Length))
         {
-            int from = Math.Max(offset, range.Offset), to = Math.Min(offset + content.Length, range.End);
-            content[(from - offset)..(to - offset)].CopyTo(range.Octets.AsSpan(from - range.Offset));
+            long from = Math.Max(offset, range.Offset), to = Math.Min(offset + content.Length, range.End);
+            content[(int)(from - offset)..(int)(to - offset)].CopyTo(range.Octets.AsSpan((int)(from - range.Offset)));
         }
     }
 
     /// <summary>Reads, and leaves the buffer as it is in the gaps.</summary>
-    internal void Read(int offset, Span<byte> buffer)
+    internal void Read(long offset, Span<byte> buffer)
     {
         foreach (ChangedRange range in Between(offset, offset + buffer.Length))
         {
-            int from = Math.Max(offset, range.Offset), to = Math.Min(offset + buffer.Length, range.End);
-            range.Octets.AsSpan(from - range.Offset, to - from).CopyTo(buffer[(from - offset)..]);
+            long from = Math.Max(offset, range.Offset), to = Math.Min(offset + buffer.Length, range.End);
+            range.Octets.AsSpan((int)(from - range.Offset), (int)(to - from)).CopyTo(buffer[(int)(from - offset)..]);
         }
     }
 
-    private IEnumerable<ChangedRange> Between(int from, int to)
+    private IEnumerable<ChangedRange> Between(long from, long to)
     {
         int found = _ranges.BinarySearch(new ChangedRange(from, [], []), ByOffset);
         for (int i = found >= 0 ? found : Math.Max(0, ~found - 1); i < _ranges.Count && _ranges[i].Offset < to; i++)

@@ -17,7 +17,7 @@ internal static class FileReader
         int length = (int)Math.Min(read.Length, FileLimits.ContentOctetsMax);
         if (update is not null)
         {
-            return new FilesReply(reference, update.Exists, update.Length, update.Read(read.Offset, length, file.File));
+            return new FilesReply(reference, update.Exists, update.Length, update.Read(read.Offset, length));
         }
 
         if (file.File is null)

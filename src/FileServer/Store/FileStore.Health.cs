@@ -12,6 +12,19 @@ internal sealed partial class FileStore
     /// <inheritdoc cref="FileLockTable.HeldLocks"/>
     internal IReadOnlyList<HeldLock> HeldLocks() => _locks.HeldLocks();
 
+    /// <summary>Names each replaced journal, until the operator has removed it.</summary>
+    internal void CheckJournal(HealthFindings findings)
+    {
+        foreach (string damaged in _state.DamagedJournals())
+        {
+            findings.Add(ProblemTable.JournalDamaged.Of(
+                _options.Name,
+                $"The journal of {_options.Name} was damaged, lost or put back from a copy, and has been replaced. "
+                + $"Check the disk, and the transactions with damage. Then remove '{damaged}'.",
+                findings.Ccrctl("node kept")));
+        }
+    }
+
     internal void ReadWaiters(HealthFindings findings)
     {
         foreach ((LockOwner holder, int waiters) in

@@ -1,3 +1,4 @@
+using Ccr.Core.Protocol.Messages.Profile;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Files.Redo;
@@ -20,11 +21,21 @@ internal sealed partial class FileStore
             : PrepareActiveAsync(action, found, new RedoImage(key, manager, false, [])));
     }
 
+    /// <summary>The record of a branch that has just voted, which its manager keeps (SEM-24).</summary>
+    internal JournalPosition? PositionOf(AtomicActionId actionId, BranchId branch)
+    {
+        lock (_gate)
+        {
+            return _actions.GetValueOrDefault(actionId)?.Branches.GetValueOrDefault(branch)?.Prepared;
+        }
+    }
+
     /// <summary>Commits a prepared branch; all its updates are visible at once to those who lock.</summary>
-    internal Task<BranchAnswer> CommitAsync(AtomicActionId actionId, BranchId branch, ManagerIdentity manager)
+    internal Task<BranchAnswer> CommitAsync(
+        AtomicActionId actionId, BranchId branch, ManagerIdentity manager, JournalPosition? prepared = null)
     {
         BranchKey key = new(actionId, branch);
-        return WithBranchAsync(key, CommittedBefore, (action, found) => !found.IsReady
+        return WithBranchAsync(key, _ => CommittedBefore(key, prepared), (action, found) => !found.IsReady
             ? WrongStateAsync($"The {key} has not been prepared: it cannot be committed.")
             : NotMine(found, manager) is { } notMine ? Task.FromResult(notMine) : CommitReadyAsync(action, found));
     }
@@ -121,7 +132,8 @@ internal sealed partial class FileStore
                 return BranchAnswer.NoChange;
             }
 
-            await _records.WriteImageAsync(image, () => _applier.Reserve(image, action.Owner)).ConfigureAwait(true);
+            branch.Prepared = await _records.WriteImageAsync(image, _disk).ConfigureAwait(true);
+            _applier.Reserve(image, action.Owner);
             branch.Image = image;
             _locks.MarkInDoubt(action.Owner);
             return BranchAnswer.Ready;
@@ -164,15 +176,13 @@ internal sealed partial class FileStore
             RedoImage? whole = branch.Recovered ? _records.LoadImage(key) : branch.Image;
             if (whole is null)
             {
-                return await EndDamagedAsync(
-                    action, branch.Image, DoneOutcome.Hazard,
-                    $"The redo image of {key} is damaged; its files were left as they are.").ConfigureAwait(true);
+                return await EndUnreadableAsync(action, branch.Image).ConfigureAwait(true);
             }
 
-            ApplyResult result = await _applier.ApplyAsync(whole, action.Owner, branch.Recovered).ConfigureAwait(true);
+            ApplyResult result = await ApplyAsync(action, whole, branch.Recovered).ConfigureAwait(true);
             if (result.Damages.Count > 0)
             {
-                return await EndDamagedAsync(action, whole, DoneOutcome.Mix, DamageText(result)).ConfigureAwait(true);
+                return await EndMixedAsync(action, whole, result).ConfigureAwait(true);
             }
 
             await _records.RemoveImageAsync(key).ConfigureAwait(true);
@@ -206,7 +216,8 @@ internal sealed partial class FileStore
             }
 
             written = true;
-            await _records.WriteImageAsync(image, () => _applier.Reserve(image, action.Owner)).ConfigureAwait(true);
+            await _records.WriteImageAsync(image, _disk).ConfigureAwait(true);
+            _applier.Reserve(image, action.Owner);
             decided = true;
             return await ApplyDecidedAsync(action, image, recovered: false).ConfigureAwait(true);
         }

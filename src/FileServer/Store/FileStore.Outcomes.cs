@@ -1,3 +1,4 @@
+using Ccr.Core.Protocol.Messages.Profile;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Files.Redo;
 using Ccr.Resources.Files.Service;
@@ -7,24 +8,36 @@ namespace Ccr.Resources.Files.Store;
 /// <summary>Outcomes that are kept, and what is answered when an order is repeated.</summary>
 internal sealed partial class FileStore
 {
+    private Task<ApplyResult> ApplyAsync(StoreAction action, RedoImage image, bool recovered) => _applier.ApplyAsync(
+        image, action.Owner, recovered, _records.OwnUntilNs(image), () => _records.Begin(image, recovered));
+
     private async Task<BranchAnswer> ApplyDecidedAsync(StoreAction action, RedoImage image, bool recovered)
     {
-        ApplyResult result = await _applier.ApplyAsync(image, action.Owner, recovered).ConfigureAwait(true);
-        DoneOutcome outcome = result.Damages.Count > 0 ? DoneOutcome.Mix : DoneOutcome.Committed;
-        string text = result.Damages.Count > 0 ? DamageText(result) : "";
-        return await EndKeptAsync(action, new KeptOutcome(image.Key, image.Promised, true, outcome, text))
-            .ConfigureAwait(true);
+        ApplyResult result = await ApplyAsync(action, image, recovered).ConfigureAwait(true);
+        return await (result.Damages.Count > 0
+            ? EndMixedAsync(action, image, result)
+            : EndKeptAsync(action, image, DoneOutcome.Committed, "")).ConfigureAwait(true);
     }
 
-    private Task<BranchAnswer> EndDamagedAsync(StoreAction action, RedoImage image, DoneOutcome outcome, string text)
-    {
-        _options.Logger.FilesWarning($"{image.Key}: {text}");
-        return EndKeptAsync(action, new KeptOutcome(image.Key, image.Promised, false, outcome, text));
-    }
+    private Task<BranchAnswer> EndMixedAsync(StoreAction action, RedoImage image, ApplyResult result) => EndKeptAsync(
+        action, image, DoneOutcome.Mix,
+        $"{image.Entries.Count - result.Damages.Count} files were updated. "
+        + $"{string.Join(' ', result.Damages.Select(one => one.Text))} {KeptOutcome.Remedy}",
+        image with { Entries = [.. result.Damages.Select(one => one.Entry)] });
 
-    private async Task<BranchAnswer> EndKeptAsync(StoreAction action, KeptOutcome outcome)
+    private Task<BranchAnswer> EndUnreadableAsync(StoreAction action, RedoImage head) => EndKeptAsync(
+        action, head, DoneOutcome.Hazard, $"The redo image of {head.Key} is damaged; its files were left as they are.");
+
+    private async Task<BranchAnswer> EndKeptAsync(
+        StoreAction action, RedoImage image, DoneOutcome ended, string text, RedoImage? unapplied = null)
     {
-        await _records.KeepOutcomeAsync(outcome).ConfigureAwait(true);
+        if (ended != DoneOutcome.Committed)
+        {
+            _options.Logger.FilesWarning($"{image.Key}: {text}");
+        }
+
+        KeptOutcome outcome = new(image.Key, image.Promised, image.Decided, ended, text);
+        await _records.KeepOutcomeAsync(outcome, unapplied).ConfigureAwait(true);
         lock (_gate)
         {
             _outcomes[outcome.Key] = outcome;
@@ -44,9 +57,9 @@ internal sealed partial class FileStore
 
     /// <summary>
     /// Commit for a branch that is not here. Only a prepared branch is ordered to commit, and an image goes only when
-    /// its branch has ended: so it was committed, and the answer was lost.
+    /// its branch has ended. So if the journal has had that image, it was committed, and the answer was lost.
     /// </summary>
-    private BranchAnswer CommittedBefore(BranchKey key)
+    private BranchAnswer CommittedBefore(BranchKey key, JournalPosition? prepared)
     {
         if (KeptOf(key) is { } kept)
         {
@@ -60,20 +73,18 @@ internal sealed partial class FileStore
                 : BranchAnswer.Committed;
         }
 
-        bool damaged = _last is null || _records.MayHaveLost(key);
-        return damaged
-            ? new BranchAnswer(
-                AnswerKind.Done,
-                DoneOutcome.Hazard,
-                $"The redo image of {key} is lost; whether it was applied is unknown.")
-            : BranchAnswer.Committed;
+        return _records.ProvesEnd(key, prepared) ? BranchAnswer.Committed : new BranchAnswer(
+            AnswerKind.Done,
+            DoneOutcome.Hazard,
+            $"The redo image of {key} is lost; whether it was applied is unknown. The journal was damaged, lost or put "
+            + "back from a copy.");
     }
 
-    /// <summary>Rollback or one-phase for a branch that is not here: as it ended, or rolled back.</summary>
+    /// <summary>
+    /// Rollback for a branch that is not here. Only an order to commit applies a prepared image, so a lost one has
+    /// changed nothing. The manager judges a lost one-phase decision by <see cref="Starts"/>.
+    /// </summary>
     private BranchAnswer EndedBefore(BranchKey key) => KeptOf(key) is { } kept
         ? new BranchAnswer(AnswerKind.Done, kept.Outcome, kept.Text)
         : new BranchAnswer(AnswerKind.Done, _ended.Find(key) ?? DoneOutcome.RolledBack);
-
-    private static string DamageText(ApplyResult result) =>
-        $"{result.Applied} files were updated. {string.Join(' ', result.Damages)}";
 }

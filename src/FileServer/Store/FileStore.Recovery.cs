@@ -28,7 +28,11 @@ internal sealed partial class FileStore
             Libc.Bind();
         }
 
-        RefuseOverlap(options);
+        if (WhyUnfit(options.Root, options.StateFolder) is { } why)
+        {
+            throw new IOException(why);
+        }
+
         RootFolder root = new(options.Root);
         StateFolder? state = null;
         FileStore? store = null;
@@ -73,16 +77,15 @@ internal sealed partial class FileStore
             $"{manager.Node}\n{manager.Log}\n{manager.Epoch}\n"
             + (manager.Start is { } start ? $"{start.Mark:x16}\n{start.Position}\n" : "")));
 
-    private static void RefuseOverlap(FileStoreOptions options)
+    /// <summary>Why a store cannot have these two directories, or null. It changes nothing.</summary>
+    internal static string? WhyUnfit(string rootPath, string statePath)
     {
-        string root = WholePath(options.Root).TrimEnd(Path.DirectorySeparatorChar) + Path.DirectorySeparatorChar;
-        string state = WholePath(options.StateFolder) + Path.DirectorySeparatorChar;
-        if (state.Length >= root.Length && FileName.Comparer.Equals(state[..root.Length], root))
-        {
-            throw new IOException(
-                $"The state directory '{options.StateFolder}' is inside the root '{options.Root}', where Clients could "
-                + "reach it: name one outside.");
-        }
+        string root = WholePath(rootPath).TrimEnd(Path.DirectorySeparatorChar) + Path.DirectorySeparatorChar;
+        string state = WholePath(statePath) + Path.DirectorySeparatorChar;
+        return state.Length >= root.Length && FileName.Comparer.Equals(state[..root.Length], root)
+            ? $"The state directory '{statePath}' is inside the root '{rootPath}', where Clients could reach it: name "
+                + "one outside."
+            : File.Exists(statePath) ? $"The state directory '{statePath}' is a file: name a directory." : null;
     }
 
     /// <summary>Other file systems of Windows say that they have forced a folder, and have not.</summary>
@@ -98,18 +101,11 @@ internal sealed partial class FileStore
 
     private async Task<FileStore> RecoverAsync(CancellationToken stop)
     {
-        (List<RedoImage> images, List<KeptOutcome> outcomes) = _records.Find();
+        (List<RedoImage> images, List<KeptOutcome> outcomes) = await _records.StartAsync().ConfigureAwait(true);
         outcomes.ForEach(outcome => _outcomes[outcome.Key] = outcome);
         RaiseIncarnation(images);
         foreach (RedoImage image in images)
         {
-            if (_outcomes.TryGetValue(image.Key, out KeptOutcome? ended))
-            {
-                // The crash came between the forced outcome and the image's removal.
-                await _records.DropImageAsync(ended).ConfigureAwait(true);
-                continue;
-            }
-
             StoreAction action = Adopt(image);
             _newFolders.Rejoin(image);
             foreach (RedoEntry entry in image.Entries)
@@ -167,18 +163,11 @@ internal sealed partial class FileStore
         }
     }
 
-    private async Task CompleteDecidedAsync(StoreAction action, RedoImage head)
-    {
-        if (_records.LoadImage(head.Key) is { } whole)
-        {
-            await ApplyDecidedAsync(action, whole, recovered: true).ConfigureAwait(true);
-            return;
-        }
-
-        // Its contents were never forced whole, so that the decision was not taken: nobody has been told of it.
-        await ForgetAsync(action, head).ConfigureAwait(true);
-        End(action, head.Key.Branch, DoneOutcome.RolledBack);
-    }
+    /// <summary>An image that cannot be read may have been applied in part, so it is a hazard.</summary>
+    private Task<BranchAnswer> CompleteDecidedAsync(StoreAction action, RedoImage head) =>
+        _records.LoadImage(head.Key) is { } whole
+            ? ApplyDecidedAsync(action, whole, recovered: true)
+            : EndUnreadableAsync(action, head);
 
     private void RaiseIncarnation(List<RedoImage> images)
     {

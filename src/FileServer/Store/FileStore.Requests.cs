@@ -54,9 +54,12 @@ internal sealed partial class FileStore
         int brought = action.UpdateOf(path.Text) is { Exists: true } ? 0 : FileLimits.BroughtBy(request.Operation);
         LockedFile file = await HoldingAsync(brought, () => _locks.AcquireAsync(action.Owner, path, mode))
             .ConfigureAwait(false);
+        LockedFile target = request.Operation is MoveFile move
+            ? await _locks.AcquireAsync(action.Owner, FilePath.Parse(move.To), mode).ConfigureAwait(false)
+            : file;
         while (true)
         {
-            if (TryServe(action, request, file, out LockedFile? rival) is { } reply)
+            if (TryServe(action, request, file, target, out LockedFile? rival) is { } reply)
             {
                 return reply;
             }
@@ -80,41 +83,46 @@ internal sealed partial class FileStore
     }
 
     /// <summary>Null if the request would create a file, and another transaction's new file is in the way.</summary>
-    private FilesReply? TryServe(StoreAction action, FilesRequest request, LockedFile file, out LockedFile? rival)
+    private FilesReply? TryServe(
+        StoreAction action, FilesRequest request, LockedFile file, LockedFile target, out LockedFile? rival)
     {
         rival = null;
-        if (request.Operation is ReadFile || file.File is not null)
+        if (request.Operation is ReadFile || (file.File is not null && target.File is not null))
         {
-            return action.Serve(request, file, _budget);
+            return Serve();
         }
 
         lock (action.Gate)
         {
             try
             {
-                if (request.Operation is ReplaceFile && !Exists())
+                if (request.Operation is ReplaceFile or MoveFile && target.File is null && !Exists(target))
                 {
-                    if ((rival = _locks.ClaimName(action.Owner, file)) is not null)
+                    if ((rival = _locks.ClaimName(action.Owner, target)) is not null)
                     {
                         return null;
                     }
 
                     // This rejects a path that a rival's commit has made impossible since it was locked.
-                    _root.Open(file.Path)?.File.Dispose();
+                    _root.Open(target.Path)?.File.Dispose();
                 }
 
-                return action.Serve(request, file, _budget);
+                return Serve();
             }
             finally
             {
-                if (!Exists())
+                foreach (LockedFile gone in new[] { file, target }.Where(one => !Exists(one)))
                 {
-                    _locks.FreeName(action.Owner, file);
+                    _locks.FreeName(action.Owner, gone);
                 }
             }
         }
 
-        bool Exists() => action.UpdateOf(file.Path.Text) is { Exists: true };
+        bool Exists(LockedFile one) => action.UpdateOf(one.Path.Text) is { Exists: true };
+
+        FilesReply Serve() => request.Operation is MoveFile
+            ? action.Move(request, file, target, _budget)
+            : action.Serve(request, file, _budget);
     }
 
     private StoreAction Find(FilesRequest request)

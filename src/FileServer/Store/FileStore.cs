@@ -1,3 +1,4 @@
+using Ccr.Core.Protocol.Messages.Profile;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Files.Locks;
@@ -44,7 +45,7 @@ internal sealed partial class FileStore : IDisposable
         _disk = new DiskThreads(options.DiskThreads);
         WaitLimit limit = new(options.WaitLimitMs, options.WaitJitterPercent, options.Random);
         _locks = new FileLockTable(root, options.Time, limit, options.LockedFiles);
-        _applier = new RedoApplier(root, _locks, options.NewName, _disk, options.Fault);
+        _applier = new RedoApplier(root, _locks, options.NewName, _disk, options.Fault, options.Writer);
         _budget = new MemoryBudget(options.StoreOctetsMax);
         _newFolders = new NewFolders(root);
     }
@@ -54,9 +55,12 @@ internal sealed partial class FileStore : IDisposable
 
     /// <summary>Forces so far: of single files, of the state folder, and of the journal.</summary>
     internal (long Files, long Folders, long Journal) Forces =>
-        (_state.FileForces + _applier.FileForces, _state.Names.Count, _records.JournalForces);
+        (_state.FileForces + _applier.FileForces + _records.Forces.Notes, _state.Names.Count, _records.Forces.Journal);
 
-    /// <summary>True if a start would find an image, or an outcome in the journal.</summary>
+    /// <summary>This start, and then those of which the journal has lost nothing (SEM-24).</summary>
+    internal IReadOnlyList<JournalPosition> Starts => _records.WholeStarts;
+
+    /// <summary>True if a start would find an image, or an outcome.</summary>
     internal bool HasRecords => !_records.IsEmpty;
 
     /// <summary>Files that are locked or waited for.</summary>
@@ -74,6 +78,7 @@ internal sealed partial class FileStore : IDisposable
         }
 
         _disk.Dispose();
+        Try(_records.Stop);
         _records.Dispose();
         Try(NoteCleanStop);
         _locks.Dispose();
@@ -136,7 +141,9 @@ internal sealed partial class FileStore : IDisposable
             found.AddRange(_outcomes.Values.Where(kept => kept.OnePhase).Select(kept => new FoundBranch(
                 kept.Key.Action, kept.Key.Branch, kept.Promised, FoundState.Committed)
             {
-                Damage = kept.Outcome == DoneOutcome.Committed ? null : DamageKind.Mix,
+                Damage = kept.Outcome == DoneOutcome.Committed ? null
+                    : kept.Outcome == DoneOutcome.Mix ? DamageKind.Mix
+                    : DamageKind.Hazard,
                 DamageText = kept.Text,
             }));
         }

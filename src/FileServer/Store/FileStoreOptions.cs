@@ -1,3 +1,4 @@
+using Ccr.FileServer.Redo;
 using Ccr.Resources.Files.Locks;
 using Ccr.Resources.Files.Redo;
 using Microsoft.Extensions.Logging;
@@ -16,6 +17,16 @@ internal sealed class FileStoreOptions
 
     /// <summary>The Server's own folder, outside the root, on a disk that keeps its promises.</summary>
     internal required string StateFolder { get; init; }
+
+    /// <summary>The file that says which commits have begun. A node has it outside the state directory.</summary>
+    internal string NotesFile { get => field ?? Path.Combine(StateFolder, "commits"); init; }
+
+    /// <summary>When the machine was started, by the clock of the file system.</summary>
+    internal DateTimeOffset Booted { get; init; } =
+        TimeProvider.System.GetUtcNow() - TimeSpan.FromMilliseconds(Environment.TickCount64);
+
+    /// <summary>How served files are written.</summary>
+    internal FileWriter Writer { get; init; } = new();
 
     /// <summary>How long a request waits for a lock, before jitter.</summary>
     internal int WaitLimitMs { get; init; } = 2_000;

@@ -6,131 +6,162 @@ namespace Ccr.Resources.Files.Store;
 
 /// <summary>
 /// A file as an action has changed it, in memory until it is prepared. It holds only the sectors that were written, and
-/// checksums of what they were. A replacement or a deletion has the checksums of the whole file.
+/// checksums of what they were. A replacement, a deletion or a move has the checksums of the file's beginning.
 /// </summary>
 internal sealed class FileUpdate
 {
     private const int Sector = BaseSectors.SectorOctets;
 
-    private ChangedRanges _ranges = new();
-    private int _length;
+    /// <summary>So much of a base that goes is checked by its content, and the rest by the file's time.</summary>
+    private const int CheckedOctetsMax = 1 << 20;
 
-    /// <summary>The checksums of the whole base, once none of it stays. Null before.</summary>
+    private readonly SafeFileHandle? _file;
+    private readonly FileStat _base;
+    private ChangedRanges _ranges = new();
+
+    /// <summary>The checksums of the base's beginning, once none of it stays. Null before.</summary>
     private byte[]? _replacedSums;
 
-    private FileUpdate(FilePath path, bool exists, int length)
+    /// <summary>A locked file that is about to be changed; nothing of it is read yet.</summary>
+    internal FileUpdate(FilePath path, SafeFileHandle? file)
     {
-        Path = path;
-        Existed = Exists = exists;
-        BaseSize = _length = length;
+        (Path, _file, _base) = (path, file, file is null ? default : FileStat.Of(file));
+        (Exists, Length) = (Existed, BaseSize);
     }
 
     /// <summary>The file.</summary>
     internal FilePath Path { get; }
 
     /// <summary>Whether there was a file when the action first changed it.</summary>
-    internal bool Existed { get; }
+    internal bool Existed => _file is not null;
 
     /// <summary>Its size at that time.</summary>
-    internal int BaseSize { get; }
+    internal long BaseSize => _base.Size;
+
+    /// <summary>Its time, if it goes and is too large to be checked by its content.</summary>
+    internal BaseStamp? Stamp => _replacedSums is not null && BaseSize > CheckedOctetsMax
+        ? new(_base.Inode, _base.BornNs, _base.ModifiedNs)
+        : null;
 
     /// <summary>False once the action has deleted it, or while it has not created it.</summary>
     internal bool Exists { get; private set; }
 
     /// <summary>Octets now.</summary>
-    internal int Length => _length;
+    internal long Length { get; private set; }
 
-    /// <summary>Octets when the change that is in progress is complete. The transaction's limit counts these.</summary>
-    internal long Counted { get; private set; }
+    /// <summary>The update whose base has been moved here.</summary>
+    internal FileUpdate? From { get; private set; }
 
     /// <summary>True while it holds only a part of a change. It must not be committed then.</summary>
     internal bool IsCut { get; private set; }
 
-    /// <summary>Octets of memory that it takes.</summary>
-    internal int Held => _ranges.Octets + (_replacedSums is null ? 0 : SumOctets);
+    /// <summary>Octets of content that it holds. The transaction's limit counts these.</summary>
+    internal int Counted => _ranges.Octets;
 
-    private int SumOctets => BaseSize / Sector * sizeof(uint);
+    /// <summary>Octets of memory that it takes.</summary>
+    internal int Held => Counted + (_replacedSums is null ? 0 : SumOctets);
+
+    /// <summary>Octets of the checksums that it needs once its base goes.</summary>
+    internal int SumOctets => CheckedOctets / Sector * sizeof(uint);
+
+    private int CheckedOctets => (int)Math.Min(BaseSize, CheckedOctetsMax);
 
     /// <summary>How much of the file on the disk is a part of the content.</summary>
-    private int Kept => _replacedSums is null ? BaseSize : 0;
+    private long Kept => _replacedSums is null ? BaseSize : 0;
 
-    /// <summary>A locked file that is about to be changed; nothing of it is read yet.</summary>
-    internal static FileUpdate Of(FilePath path, SafeFileHandle? file)
-    {
-        long size = file is null ? 0 : FileStat.Of(file).Size;
-        return size <= FileLimits.FileOctetsMax
-            ? new FileUpdate(path, file is not null, (int)size)
-            : throw new StoreRefusedException(FileLimits.FileTooLong(path.Text, size));
-    }
-
-    /// <summary>The file's length after a request and all that follow it in the same change.</summary>
+    /// <summary>The content that it would hold after a request and all that follow it in the same change.</summary>
     /// <exception cref="StoreRefusedException">The change is impossible.</exception>
-    internal long LengthAfter(FilesRequest request)
+    internal long CountedAfter(FilesRequest request)
     {
         if (request.Operation is not ReplaceFile)
         {
-            NeedFile(request.Operation is WriteFile at ? at.Offset : 0);
+            NeedFile();
         }
 
-        long brought = (long)FileLimits.BroughtBy(request.Operation) + (request.Following ?? 0);
-        long length = request.Operation switch
+        return request.Operation switch
         {
-            WriteFile write => Math.Max(_length, write.Offset + brought),
-            AppendFile => _length + brought,
-            ReplaceFile => brought,
+            WriteFile { Offset: < 0 } write => throw new StoreRefusedException(
+                RefusalCode.ProtocolError, $"The offset {write.Offset} in '{Path}' is negative: count from 0."),
+            WriteFile or AppendFile when From is not null => throw MovedAndWritten(),
+            WriteFile write when write.Offset - Length > FileLimits.BranchOctetsMax => int.MaxValue,
+            WriteFile or AppendFile => Counted + GapsOf(request).Sum(gap => gap.To - gap.From),
+            ReplaceFile => BroughtBy(request),
             _ => 0,
         };
-        return length <= FileLimits.FileOctetsMax
-            ? length
-            : throw new StoreRefusedException(FileLimits.FileTooLong(Path.Text, length));
     }
-
-    /// <summary>Memory that it would take after a change that leads to this length.</summary>
-    internal long HeldAfter(FilesRequest request, long length) => request.Operation is WriteFile or AppendFile
-        ? Held + GapsOf(request).Sum(gap => gap.To - gap.From)
-        : length + SumOctets;
 
     /// <summary>
     /// Serves a request, and takes the memory for all that follow it in the same change. When it is refused, or fails,
     /// the update is what it was.
     /// </summary>
-    /// <param name="request">The change, or a part of it.</param>
-    /// <param name="file">The locked file, or null where there is none.</param>
-    internal void Do(FilesRequest request, SafeFileHandle? file)
+    /// <param name="request">The change, or a part of it, which <see cref="CountedAfter"/> has accepted.</param>
+    internal void Do(FilesRequest request)
     {
-        long length = LengthAfter(request);
         switch (request.Operation)
         {
             case WriteFile write:
-                Put(request, (int)write.Offset, write.Content.Span, file);
+                Put(request, write.Offset, write.Content.Span);
                 break;
             case AppendFile append:
-                Put(request, _length, append.Content.Span, file);
+                Put(request, Length, append.Content.Span);
                 break;
             case ReplaceFile replace:
-                Replace(replace.Content.Span, (int)length, file);
-                Exists = true;
+                ChangedRanges whole = new();
+                whole.Add(new ChangedRange(0, new byte[BroughtBy(request)], []));
+                whole.Write(0, replace.Content.Span);
+                Become(whole, replace.Content.Length, from: null);
                 break;
             case DeleteFile:
-                Replace([], 0, file);
-                Exists = false;
+                Delete();
                 break;
             default:
                 throw new StoreRefusedException(
                     RefusalCode.ProtocolError, "This Server does not know the operation: use read, write, append, "
-                    + "replace or delete.");
+                    + "replace, move or delete.");
         }
 
-        Counted = length;
         IsCut = request.Following > 0;
     }
 
-    /// <summary>Reads the content as the action sees it.</summary>
-    internal byte[] Read(long offset, int wanted, SafeFileHandle? file)
+    /// <summary>Gives the content to a path without a file. A file on the disk is not read for that.</summary>
+    /// <exception cref="StoreRefusedException">The move is impossible.</exception>
+    internal void MoveTo(FileUpdate target)
     {
-        int from = (int)Math.Min(offset, _length);
-        byte[] octets = new byte[Math.Min(wanted, _length - from)];
-        ReadKept(from, octets, file);
+        NeedFile();
+        if (target.Exists)
+        {
+            throw new StoreRefusedException(
+                RefusalCode.Resource, $"'{Path}' cannot be moved to '{target.Path}', which exists: delete that first.");
+        }
+
+        FileUpdate? origin = _replacedSums is null ? this : From;
+        if (origin == this && Counted > 0)
+        {
+            throw MovedAndWritten();
+        }
+
+        byte[] sums = _replacedSums ?? SumsOfBase();
+        target.Become(_ranges, Length, origin);
+        if (origin == target)
+        {
+            (target._replacedSums, target.From) = (null, null); // it is back at its place
+        }
+
+        (target.IsCut, IsCut, _replacedSums) = (IsCut, false, sums);
+        Delete();
+    }
+
+    /// <summary>Reads the content as the action sees it.</summary>
+    internal byte[] Read(long offset, int wanted)
+    {
+        long from = Math.Min(offset, Length);
+        byte[] octets = new byte[Math.Min(wanted, Length - from)];
+        if (From is not null)
+        {
+            Disk.ReadAt(From._file!, from, octets);
+        }
+
+        ReadKept(from, octets);
         _ranges.Read(from, octets);
         return octets;
     }
@@ -140,91 +171,92 @@ internal sealed class FileUpdate
     {
         if (_replacedSums is not null)
         {
+            int length = From is null ? (int)Length : 0;
             ReadOnlyMemory<byte> whole = _ranges.All is [ChangedRange only]
-                ? only.Octets.AsMemory(0, _length)
-                : Read(0, _length, file: null);
-            return [new RedoRange(0, _length, BaseSize, new BaseSectors(_replacedSums, []), whole)];
+                ? only.Octets.AsMemory(0, length)
+                : Read(0, length);
+            int baseLength = (int)Math.Min(BaseSize, Math.Max(CheckedOctetsMax, ((length / Sector) + 1) * Sector));
+            return [new RedoRange(0, length, baseLength, new BaseSectors(_replacedSums, []), whole)];
         }
 
         return from range in _ranges.All
-               where range.Offset < _length
-               let length = Math.Min(range.End, _length) - range.Offset
+               where range.Offset < Length
+               let length = (int)(Math.Min(range.End, Length) - range.Offset)
                select new RedoRange(
-                   range.Offset, length, Math.Clamp(BaseSize - range.Offset, 0, length),
+                   range.Offset, length, (int)Math.Clamp(BaseSize - range.Offset, 0, length),
                    new BaseSectors(range.Sums, []), range.Octets.AsMemory(0, length));
     }
 
-    private void NeedFile(long offset)
+    private static long BroughtBy(FilesRequest request) =>
+        (long)FileLimits.BroughtBy(request.Operation) + (request.Following ?? 0);
+
+    private StoreRefusedException MovedAndWritten() => new(
+        RefusalCode.Resource,
+        $"One transaction cannot both move '{Path}' and write to a part of it: use two transactions.");
+
+    private void NeedFile()
     {
         if (!Exists)
         {
             throw new StoreRefusedException(
                 RefusalCode.Resource, $"There is no file '{Path}': create it with replace, or correct the path.");
         }
-
-        if (offset < 0)
-        {
-            throw new StoreRefusedException(
-                RefusalCode.ProtocolError, $"The offset {offset} in '{Path}' is negative: count from 0.");
-        }
-
-        if (offset > FileLimits.FileOctetsMax)
-        {
-            throw new StoreRefusedException(FileLimits.FileTooLong(Path.Text, offset));
-        }
     }
 
     /// <summary>The sectors that a write and its later parts still need in memory, with the gap before it.</summary>
-    private List<(int From, int To)> GapsOf(FilesRequest request)
+    private List<(long From, long To)> GapsOf(FilesRequest request)
     {
-        int offset = request.Operation is WriteFile write ? (int)write.Offset : _length;
-        int from = Math.Min(offset, _length);
-        int to = offset + FileLimits.BroughtBy(request.Operation) + (int)(request.Following ?? 0);
+        long offset = request.Operation is WriteFile write ? write.Offset : Length;
+        long from = Math.Min(offset, Length), to = offset + BroughtBy(request);
         return _ranges.Gaps(from, to) is []
             ? []
             : _ranges.Gaps(from / Sector * Sector, (to + Sector - 1) / Sector * Sector);
     }
 
-    private void Put(FilesRequest request, int offset, ReadOnlySpan<byte> content, SafeFileHandle? file)
+    private void Put(FilesRequest request, long offset, ReadOnlySpan<byte> content)
     {
-        foreach ((int from, int to) in GapsOf(request))
+        foreach ((long from, long to) in GapsOf(request))
         {
             byte[] octets = new byte[to - from];
-            _ranges.Add(new ChangedRange(from, octets, BaseSectors.Of(ReadKept(from, octets, file), 0).Sums));
+            _ranges.Add(new ChangedRange(from, octets, BaseSectors.Of(ReadKept(from, octets), 0).Sums));
         }
 
         _ranges.Write(offset, content);
-        _length = Math.Max(_length, offset + content.Length);
+        Length = Math.Max(Length, offset + content.Length);
     }
 
     /// <summary>Fills the start of a buffer from the disk, and returns that part.</summary>
-    private Span<byte> ReadKept(int offset, Span<byte> buffer, SafeFileHandle? file)
+    private Span<byte> ReadKept(long offset, Span<byte> buffer)
     {
-        Span<byte> kept = buffer[..Math.Clamp(Kept - offset, 0, buffer.Length)];
+        Span<byte> kept = buffer[..(int)Math.Clamp(Kept - offset, 0, buffer.Length)];
         if (!kept.IsEmpty)
         {
-            Disk.ReadAt(file!, offset, kept); // less: another program cuts the file, which Prepare will find out
+            Disk.ReadAt(_file!, offset, kept); // less: another program cuts the file, which Prepare will find out
         }
 
         return kept;
     }
 
-    private void Replace(ReadOnlySpan<byte> content, int room, SafeFileHandle? file)
+    private void Become(ChangedRanges content, long length, FileUpdate? from)
     {
-        ChangedRanges whole = new();
-        whole.Add(new ChangedRange(0, new byte[room], []));
-        whole.Write(0, content);
-        _replacedSums ??= SumsOfBase(file);
-        (_ranges, _length) = (whole, content.Length);
+        _replacedSums ??= SumsOfBase();
+        (_ranges, Length, From, Exists) = (content, length, from, true);
+    }
+
+    private void Delete()
+    {
+        Become(new ChangedRanges(), 0, from: null);
+        Exists = false;
     }
 
     /// <summary>Sectors that were written before keep their first checksums.</summary>
-    private byte[] SumsOfBase(SafeFileHandle? file)
+    private byte[] SumsOfBase()
     {
-        byte[] sums = Existed ? BaseSectors.Of(file!, 0, BaseSize, 0).Sums : [];
-        foreach (ChangedRange range in _ranges.All.Where(range => range.Offset < BaseSize))
+        byte[] sums = Existed ? BaseSectors.Of(_file!, 0, CheckedOctets, 0).Sums : [];
+        foreach (ChangedRange range in _ranges.All.Where(range => range.Offset < CheckedOctets))
         {
-            range.Sums.CopyTo(sums, range.Offset / Sector * sizeof(uint));
+            Span<byte> rest = sums.AsSpan((int)range.Offset / Sector * sizeof(uint));
+            range.Sums.AsSpan(0, Math.Min(range.Sums.Length, rest.Length)).CopyTo(rest);
         }
 
         return sums;

@@ -55,9 +55,10 @@ internal sealed class PromisedRoot(RootFolder root, BranchRecords records, strin
     private string? Misfit(IReadOnlyList<RedoImage> images, string wasRoot)
     {
         bool hasProof = !Directory.Exists(wasRoot);
-        foreach (RedoEntry entry in images.SelectMany(image => records.LoadImage(image.Key)?.Entries ?? []))
+        foreach ((RedoImage image, RedoEntry entry) in images.Select(head => records.LoadImage(head.Key))
+            .OfType<RedoImage>().SelectMany(image => image.Entries, (image, entry) => (image, entry)))
         {
-            if (!Fits(entry))
+            if (!Fits(image, entry))
             {
                 return $"'{entry.Path}' is not what it was";
             }
@@ -68,13 +69,13 @@ internal sealed class PromisedRoot(RootFolder root, BranchRecords records, strin
         return hasProof ? null : "no file shows that it is the same";
     }
 
-    private bool Fits(RedoEntry entry)
+    private bool Fits(RedoImage image, RedoEntry entry)
     {
         try
         {
             using SafeFileHandle? file = root.Open(entry.Path)?.File;
-            return new BaseCheck(root, entry, new LockedFile(entry.Path) { File = file }, recovered: true).Run().State
-                != BaseState.Damaged;
+            LockedFile found = new(entry.Path) { File = file };
+            return new BaseCheck(root, image, entry, found, long.MaxValue).Run().State != BaseState.Damaged;
         }
         catch (StoreRefusedException)
         {

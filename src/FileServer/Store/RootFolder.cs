@@ -67,7 +67,9 @@ internal sealed class RootFolder : IDisposable
     }
 
     /// <summary>Opens the folder of a file, makes what is missing of it, and forces what it made.</summary>
-    internal SafeFileHandle MakeParent(FilePath path)
+    /// <param name="path">The file.</param>
+    /// <param name="forcesAll">True if a process may have ended before it had forced what it made.</param>
+    internal SafeFileHandle MakeParent(FilePath path, bool forcesAll = false)
     {
         SafeFileHandle folder = Enter(_root, ".", path)!;
         for (int i = 0; i < path.Parts.Count - 1; i++)
@@ -75,6 +77,11 @@ internal sealed class RootFolder : IDisposable
             SafeFileHandle outer = folder;
             using (outer)
             {
+                if (forcesAll)
+                {
+                    Folder.ForceIfKnown(outer, path.Parts[i]);
+                }
+
                 folder = Enter(outer, path.Parts[i], path) ?? Make(outer, path.Parts[i], path);
             }
         }

@@ -1,3 +1,4 @@
+using Ccr.Core.Protocol.Messages.Profile;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Files.Locks;
@@ -13,6 +14,9 @@ internal sealed class StoreBranch(BranchId branch)
 
     /// <summary>Its ready record, once forced; contents are left out after a restart.</summary>
     internal RedoImage? Image { get; set; }
+
+    /// <summary>Where that record is in the journal. Null after a restart, when the manager has it.</summary>
+    internal JournalPosition? Prepared { get; set; }
 
     /// <summary>Found at a start.</summary>
     internal bool Recovered { get; set; }
@@ -50,7 +54,7 @@ internal sealed class StoreAction(AtomicActionId id)
     /// <summary>Its last branch has ended, and the store has let go of it.</summary>
     internal bool Removed { get; set; }
 
-    /// <summary>Octets of its updates.</summary>
+    /// <summary>Octets of content in its updates.</summary>
     internal long Octets { get; private set; }
 
     /// <summary>Octets of memory that they take.</summary>
@@ -113,13 +117,24 @@ internal sealed class StoreAction(AtomicActionId id)
                 return FileReader.Read(request.Reference, read, file, _updates.GetValueOrDefault(file.Path.Text));
             }
 
-            FileUpdate update = _updates.GetValueOrDefault(file.Path.Text) ?? FileUpdate.Of(file.Path, file.File);
-            long length = update.LengthAfter(request), more = length - update.Counted;
-            CheckLimit(more);
-            Change(update, request, update.HeldAfter(request, length), file, budget);
-            _updates[file.Path.Text] = update;
-            Octets += more;
+            FileUpdate update = UpdateFor(file);
+            long counted = update.CountedAfter(request);
+            CheckLimit(file, counted - update.Counted);
+            int sums = request.Operation is ReplaceFile or DeleteFile ? update.SumOctets : update.Held - update.Counted;
+            Change([update], counted + sums, budget, () => update.Do(request));
             return new FilesReply(request.Reference, update.Exists, update.Length, default);
+        }
+    }
+
+    /// <summary>Moves a file, both paths being locked.</summary>
+    internal FilesReply Move(FilesRequest request, LockedFile file, LockedFile target, MemoryBudget budget)
+    {
+        lock (Gate)
+        {
+            CheckOpen();
+            FileUpdate from = UpdateFor(file), to = UpdateFor(target);
+            Change([from, to], from.Counted + from.SumOctets + to.SumOctets, budget, () => from.MoveTo(to));
+            return new FilesReply(request.Reference, false, 0, default);
         }
     }
 
@@ -200,31 +215,37 @@ internal sealed class StoreAction(AtomicActionId id)
         }
     }
 
-    /// <summary>The memory is taken before there is more to put into it.</summary>
-    private void Change(FileUpdate update, FilesRequest request, long held, LockedFile file, MemoryBudget budget)
+    private FileUpdate UpdateFor(LockedFile file) =>
+        _updates.GetValueOrDefault(file.Path.Text) ?? new FileUpdate(file.Path, file.File);
+
+    /// <summary>The memory that the updates will hold is taken before there is more to put into it.</summary>
+    private void Change(FileUpdate[] updates, long held, MemoryBudget budget, Action change)
     {
-        int before = update.Held;
+        long before = updates.Sum(one => one.Held), counted = updates.Sum(one => one.Counted);
         long taken = Math.Max(0, held - before);
         budget.Take(taken);
         try
         {
-            update.Do(request, file.File);
+            change();
+            Array.ForEach(updates, one => _updates[one.Path.Text] = one);
         }
         finally
         {
-            budget.Take(update.Held - before - taken);
-            Held += update.Held - before;
+            long more = updates.Sum(one => one.Held) - before;
+            budget.Take(more - taken);
+            Held += more;
+            Octets += updates.Sum(one => one.Counted) - counted;
         }
     }
 
-    private void CheckLimit(long more)
+    private void CheckLimit(LockedFile file, long more)
     {
         if (more > 0 && Octets + more > FileLimits.BranchOctetsMax)
         {
             throw new StoreRefusedException(
                 RefusalCode.Limit,
-                $"The files that transaction {Id} changes here would have more than {FileLimits.BranchOctetsMax} bytes "
-                + "together: split it into several.");
+                $"With this change of '{file.Path}', transaction {Id} would write more than "
+                + $"{FileLimits.BranchOctetsMax} bytes at this Server: split it into several.");
         }
     }
 }

@@ -11,15 +11,18 @@ internal sealed class CallTurn : IDisposable
     private static readonly Dictionary<(AtomicAction Action, string Server, string Path), CallTurn> Latest = [];
 
     private readonly TaskCompletionSource _over = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly (AtomicAction Action, string Server, string Path) _file;
+    private readonly (AtomicAction Action, string Server, string Path)[] _files;
 
-    internal CallTurn(AtomicAction action, string server, string path)
+    /// <summary>A move takes its turn at both paths at once.</summary>
+    internal CallTurn(AtomicAction action, string server, string[] paths)
     {
-        _file = (action, server, path.Replace('\\', '/').ToUpperInvariant()); // the Server may run on Windows
+        // The Server may run on Windows.
+        _files = Array.ConvertAll(paths, path => (action, server, path.Replace('\\', '/').ToUpperInvariant()));
         lock (Latest)
         {
-            Earlier = Latest.GetValueOrDefault(_file)?._over.Task ?? Task.CompletedTask;
-            Latest[_file] = this;
+            Earlier = Task.WhenAll(
+                Array.ConvertAll(_files, file => Latest.GetValueOrDefault(file)?._over.Task ?? Task.CompletedTask));
+            Array.ForEach(_files, file => Latest[file] = this);
         }
     }
 
@@ -31,9 +34,12 @@ internal sealed class CallTurn : IDisposable
     {
         lock (Latest)
         {
-            if (Latest.GetValueOrDefault(_file) == this)
+            foreach ((AtomicAction, string, string) file in _files)
             {
-                Latest.Remove(_file);
+                if (Latest.GetValueOrDefault(file) == this)
+                {
+                    Latest.Remove(file);
+                }
             }
         }
 

@@ -2,7 +2,6 @@ using System.Text;
 using Ccr.Client;
 using Ccr.Common.OperatingSystem;
 using Ccr.Protocol.Messages;
-using Ccr.Protocol.Names;
 using Ccr.Resources.Files.Client;
 
 namespace Ccr.Resources.Files;
@@ -126,6 +125,25 @@ public sealed class CcrFiles : IAsyncDisposable
         AtomicAction action, string server, string path, CancellationToken cancellation = default) =>
         AskAsync(action, server, path, new DeleteFile(), cancellation);
 
+    /// <summary>
+    /// Moves an existing file to a path at the same Server at which there is none, without reading it. Creates the
+    /// directories that are missing. The transaction cannot also write or append to a file that it moves from the disk.
+    /// </summary>
+    public async Task MoveAsync(
+        AtomicAction action, string server, string path, string newPath, CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(newPath);
+        ThrowIfUnfit(action, newPath);
+        if (action.PlaceOf(server).Begun?.Addresses.Contains(MoveFile.Announced) == false)
+        {
+            throw FileCall.Failed(action, new Refusal(
+                RefusalCode.Resource, $"'{server}' cannot move files. If it is a file Server of 0.7.0, upgrade it."));
+        }
+
+        using FileCall call = await BeginAsync(action, server, path, cancellation, newPath).ConfigureAwait(false);
+        await call.AskAsync(new MoveFile(newPath)).ConfigureAwait(false);
+    }
+
     /// <summary>Closes all connections.</summary>
     public async ValueTask DisposeAsync()
     {
@@ -168,24 +186,22 @@ public sealed class CcrFiles : IAsyncDisposable
     }
 
     private async Task<FileCall> BeginAsync(
-        AtomicAction action, string server, string path, CancellationToken cancellation)
+        AtomicAction action, string server, string path, CancellationToken cancellation, string? newPath = null)
     {
         ThrowIfUnfit(action, path);
         ServerPlace place = action.PlaceOf(server);
         BegunAt begun = place.Begun
             ?? throw new InvalidOperationException($"'{server}' did not begin a branch of {action.Id}.");
-        if (!begun.Addresses.Any(NodeLayout.IsFilesAddress))
+        if (!begun.Addresses.Any(address => address.Split(':')[0] is "tcp" or "unix"))
         {
-            throw FileCall.Failed(action, new Refusal(
-                RefusalCode.Resource,
-                $"'{server}' is not a file Server. That of its node is usually '{place.Node}.files'."));
+            throw FileCall.Failed(action, NoFileServer(place, "It has announced no socket."));
         }
 
-        FileCall call = new(action, server, begun.Incarnation, path, cancellation);
+        FileCall call = new(action, server, begun.Incarnation, path, newPath, cancellation);
         try
         {
             string address = AddressOf(action, server, begun);
-            await call.OpenAsync(() => ConnectAsync(address, place.Node, action.Client)).ConfigureAwait(false);
+            await call.OpenAsync(() => ConnectAsync(address, action, place, path)).ConfigureAwait(false);
             return call;
         }
         catch
@@ -194,6 +210,10 @@ public sealed class CcrFiles : IAsyncDisposable
             throw;
         }
     }
+
+    private static Refusal NoFileServer(ServerPlace place, string why) => new(
+        RefusalCode.Resource,
+        $"'{place.Server}' is not a file Server. {why} That of its node is usually '{place.Node}.files'.");
 
     /// <summary>A request that cannot be encoded or decoded would end the connection of all transactions.</summary>
     private static void ThrowIfUnfit(AtomicAction action, string path)
@@ -221,7 +241,7 @@ public sealed class CcrFiles : IAsyncDisposable
     }
 
     /// <summary>All who ask the same Server share one attempt; none waits for another Server's.</summary>
-    private Task<FilesConnection> ConnectAsync(string address, NodeName node, CcrClient client)
+    private Task<FilesConnection> ConnectAsync(string address, AtomicAction action, ServerPlace place, string path)
     {
         lock (_connections)
         {
@@ -231,9 +251,26 @@ public sealed class CcrFiles : IAsyncDisposable
                 return known;
             }
 
-            return _connections[address] = FilesConnection.OpenAsync(
-                address, node, client.Tls, _over.Token);
+            return _connections[address] = OpenAsync(address, action, place, path, _over.Token);
         }
+    }
+
+    /// <summary>Ccr's own file Server is known by its addresses. Any other is asked first.</summary>
+    private static async Task<FilesConnection> OpenAsync(
+        string address, AtomicAction action, ServerPlace place, string path, CancellationToken over)
+    {
+        FilesConnection connection =
+            await FilesConnection.OpenAsync(address, place.Node, action.Client.Tls, over).ConfigureAwait(false);
+        FilesRequest question = new(0, action.Id, place.Begun!.Incarnation ^ 1, path, new ReadFile(false, 0, 0));
+        if (!place.Begun.Addresses.Any(NodeLayout.IsFilesAddress)
+            && await connection.WhyNoAnswerAsync(question, over).ConfigureAwait(false) is { } why)
+        {
+            await connection.DisposeAsync().ConfigureAwait(false);
+            ObjectDisposedException.ThrowIf(over.IsCancellationRequested, typeof(CcrFiles));
+            throw new CcrRefusedException(NoFileServer(place, why));
+        }
+
+        return connection;
     }
 
     private static bool IsOver(Task<FilesConnection> connection) =>

@@ -8,13 +8,14 @@ namespace Ccr.Resources.Files.Client;
 /// commit, and its other calls for the file wait. A call that ends half done makes the transaction rollback-only.
 /// </summary>
 internal sealed class FileCall(
-    AtomicAction action, string server, long incarnation, string path, CancellationToken cancellation) : IDisposable
+    AtomicAction action, string server, long incarnation, string path, string? newPath, CancellationToken cancellation)
+    : IDisposable
 {
     /// <summary>The manager tells of a rollback only when all Servers have answered, or timed out.</summary>
     private static readonly TimeSpan CauseTimeout = TimeSpan.FromSeconds(30);
 
     private readonly ActionRequest _request = action.BeginRequest();
-    private readonly CallTurn _turn = new(action, server, path);
+    private readonly CallTurn _turn = new(action, server, newPath is null ? [path] : [path, newPath]);
     private FilesConnection? _connection;
     private bool _isSettled;
 
@@ -57,6 +58,12 @@ internal sealed class FileCall(
         {
             _isSettled = true; // nothing was sent
             throw Failed(action, new Refusal(RefusalCode.ServerLost, nobody.Message), nobody);
+        }
+        catch (CcrRefusedException refused) when (action.RolledBackBecause is null
+            && refused.Refusal.Code == RefusalCode.Resource)
+        {
+            _isSettled = true; // it is no file Server
+            throw Failed(action, refused.Refusal);
         }
 
         async Task<FilesConnection> InTurnAsync(CancellationToken stop)

@@ -10,6 +10,8 @@ namespace Ccr.Resources.Files.Client;
 /// <summary>One connection to a file Server, shared by all actions of a Client; answers find their requests.</summary>
 internal sealed class FilesConnection : IFrameSink, IAsyncDisposable
 {
+    private static readonly TimeSpan QuestionTimeout = TimeSpan.FromSeconds(2);
+
     private readonly PendingRequests<FilesMessage> _pending = new(static reason => new IOException(reason));
     private readonly FramedConnection _connection;
     private readonly PacedSender _sender;
@@ -63,6 +65,24 @@ internal sealed class FilesConnection : IFrameSink, IAsyncDisposable
         finally
         {
             _pending.Remove(request.Reference);
+        }
+    }
+
+    /// <summary>Sends a request that a file Server answers at once. Null if any answer came, even a refusal.</summary>
+    internal async Task<string?> WhyNoAnswerAsync(FilesRequest question, CancellationToken cancellation)
+    {
+        using CancellationTokenSource late = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        late.CancelAfter(QuestionTimeout);
+        try
+        {
+            await AskAsync(question, late.Token).ConfigureAwait(false);
+            return null;
+        }
+        catch (Exception none) when (none is IOException or OperationCanceledException)
+        {
+            return none is IOException
+                ? $"It was asked for a file, and the connection ended: {none.Message}"
+                : $"It was asked for a file, and did not answer within {QuestionTimeout.TotalSeconds} s.";
         }
     }
 

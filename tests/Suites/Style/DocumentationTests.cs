@@ -32,7 +32,7 @@ public sealed partial class DocumentationTests
     {
         string page = Repository.Files.Single(f => f.Path == "tests/rules.md").Text;
         Match[] named = RuleTest().Matches(page).ToArray();
-        Assert.Equal(23, named.Length);
+        Assert.Equal(24, named.Length);
         Finding.None(
             from rule in named
             let folder = "tests/Suites/" + rule.Groups["folder"].Value

@@ -17,6 +17,11 @@ internal sealed class StartsFile(LogFiles files)
     private const int SlotOctets = 24;
     private const int ChecksumAt = SlotOctets - sizeof(uint);
 
+    /// <summary>The epoch of the last slot.</summary>
+    internal uint LastEpoch => files.Disk.Exists(files.Starts)
+        ? (uint)(new FileInfo(files.Starts).Length / SlotOctets)
+        : 0;
+
     /// <summary>Keeps a start; it is durable when this returns.</summary>
     internal void Write(uint epoch, KeptStart start)
     {

@@ -311,7 +311,10 @@ internal sealed class SessionReceiver(
 
             lanes.EnqueueAll(new ServerUp(
                 session.Id, register.Server, register.Incarnation, register.Addresses,
-                register.Kind.StartsWith(ManagerLimits.DatabaseKind, StringComparison.Ordinal)));
+                register.Kind.StartsWith(ManagerLimits.DatabaseKind, StringComparison.Ordinal))
+            {
+                Starts = register.Starts,
+            });
         });
         if (refusal is not null)
         {

@@ -27,8 +27,8 @@ internal static partial class Disk
             return default;
         }
 
-        internal static SystemError Reserve(SafeFileHandle file, long octets) =>
-            Libc.fallocate(file, Libc.FallocateKeepSize, 0, octets) == 0 ? default : SystemError.Last;
+        internal static SystemError Reserve(SafeFileHandle file, long offset, long octets) =>
+            Libc.fallocate(file, Libc.FallocateKeepSize, offset, octets) == 0 ? default : SystemError.Last;
 
         internal static SystemError Rename(string from, string to)
         {

@@ -86,16 +86,16 @@ internal static partial class Disk
     /// the file system knows no such thing, nothing is promised; what it refuses for another reason, it would refuse
     /// later, too.
     /// </summary>
-    internal static void Reserve(SafeFileHandle file, long octets, string name)
+    internal static void Reserve(SafeFileHandle file, long offset, long octets, string name)
     {
-        if (octets == 0 || FileStat.Of(file).Reserved >= octets)
+        if (octets == 0 || (FileStat.Of(file) is var stat && stat.Reserved >= Math.Max(stat.Size, offset + octets)))
         {
             return;
         }
 
         SystemError error = Platform.IsWindows
-            ? OnWindows.Reserve(file, octets)
-            : OnLinux.Reserve(file, octets);
+            ? OnWindows.Reserve(file, offset + octets)
+            : OnLinux.Reserve(file, offset, octets);
         if (error.Problem is not (Problem.None or Problem.Unknown))
         {
             throw error.As($"There is no room for the {octets} bytes of '{name}'");

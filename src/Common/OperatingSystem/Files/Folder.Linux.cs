@@ -38,8 +38,8 @@ internal static partial class Folder
         internal static SystemError Rename(SafeFileHandle folder, string from, string to, bool mayReplace) =>
             Result(Libc.renameat2(folder, from, folder, to, mayReplace ? 0 : Libc.RenameNoReplace));
 
-        internal static SystemError Link(SafeFileHandle folder, string from, string to) =>
-            Result(Libc.linkat(folder, from, folder, to, 0));
+        internal static SystemError Link(SafeFileHandle folder, string from, SafeFileHandle other, string to) =>
+            Result(Libc.linkat(folder, from, other, to, 0));
 
         internal static bool MayChange(SafeFileHandle folder) =>
             Libc.faccessat(folder, ".", Libc.MayWrite | Libc.MayExecute, Libc.AtEffectiveUser) == 0;

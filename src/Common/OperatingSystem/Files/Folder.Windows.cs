@@ -56,10 +56,10 @@ internal static partial class Folder
             Remove(folder, name, NtNames.Folder).Number == 0;
 
         internal static SystemError Rename(SafeFileHandle folder, string from, string to, bool mayReplace) =>
-            Win32.WithRetries(() => Name(folder, from, to, NtNames.Rename, mayReplace));
+            Win32.WithRetries(() => Name(folder, from, folder, to, NtNames.Rename, mayReplace));
 
-        internal static SystemError Link(SafeFileHandle folder, string from, string to) =>
-            Name(folder, from, to, NtNames.Link, mayReplace: false);
+        internal static SystemError Link(SafeFileHandle folder, string from, SafeFileHandle other, string to) =>
+            Name(folder, from, other, to, NtNames.Link, mayReplace: false);
 
         /// <summary>Its folder has to be forced afterwards, which takes the right to change that.</summary>
         internal static Problem WhyNotRemovable(SafeFileHandle folder, string name)
@@ -103,11 +103,12 @@ internal static partial class Folder
             return Win32.Result(Win32.SetFileInformationByHandle(gone, DispositionKind, &plainly, sizeof(byte)));
         }
 
-        private static SystemError Name(SafeFileHandle folder, string from, string to, int kind, bool mayReplace)
+        private static SystemError Name(
+            SafeFileHandle folder, string from, SafeFileHandle other, string to, int kind, bool mayReplace)
         {
             using SafeFileHandle? file = NtNames.Open(
                 folder, from, Win32.Delete, NtNames.OpenIt, NtNames.File, out SystemError error);
-            return file is null ? error : NtNames.Name(file, folder, to, kind, mayReplace);
+            return file is null ? error : NtNames.Name(file, other, to, kind, mayReplace);
         }
     }
 }

@@ -102,8 +102,8 @@ internal static partial class Folder
         Rename(folder, from, to, mayReplace: false);
 
     /// <summary>Gives a file a second name, which must be free.</summary>
-    internal static SystemError Link(SafeFileHandle folder, string from, string to) =>
-        Platform.IsWindows ? OnWindows.Link(folder, from, to) : OnLinux.Link(folder, from, to);
+    internal static SystemError Link(SafeFileHandle folder, string from, SafeFileHandle other, string to) =>
+        Platform.IsWindows ? OnWindows.Link(folder, from, other, to) : OnLinux.Link(folder, from, other, to);
 
     /// <summary>What would keep this user from removing a file's name now; None where nothing is seen.</summary>
     internal static Problem WhyNotRemovable(SafeFileHandle folder, string name) =>

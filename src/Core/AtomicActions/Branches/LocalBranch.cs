@@ -1,4 +1,5 @@
 using Ccr.AtomicActions.Contract;
+using Ccr.Core.Protocol.Messages.Profile;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -30,6 +31,9 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
     // Before our restart it may have been told the outcome, and have carried it out and forgotten it: then it knows
     // nothing and has kept its promise. Told again, it answers the same (IBranchResource).
     private bool _mayHaveEnded;
+
+    // The Server's record of its vote, or the start in which it was told to decide alone (SEM-24).
+    private JournalPosition? _position;
 
     // Who waits for Begun: nearly always one.
     private Placement? _placing;
@@ -77,6 +81,9 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
         _ => Situation.Open,
     };
 
+    /// <summary>What the log keeps of it, once it is ready.</summary>
+    internal ServerBranch Record => new(Server, Id, Note) { Prepared = _position };
+
     private protected Lane Lane => lane;
 
     private protected Coordinator Coordinator => coordinator;
@@ -93,6 +100,7 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
         branch.State = commit ? LocalState.Committing : LocalState.Ready;
         branch.IsToCommit = commit;
         branch._mayHaveEnded = true;
+        branch._position = record.Prepared;
         return branch;
     }
 
@@ -122,6 +130,7 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
     {
         Invariant.Holds(State == LocalState.Active, "only an active branch is committed in one phase");
         State = LocalState.CommittingOnePhase;
+        _position = At?.Start;
         Order(new CommitOnePhase(Server, coordinator.Action, Id), after);
     }
 
@@ -130,7 +139,7 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
         Invariant.Holds(State == LocalState.Ready, "only a ready branch is committed");
         State = LocalState.Committing;
         IsToCommit = true;
-        Order(new Commit(Server, coordinator.Action, Id, Note), after);
+        Order(new Commit(Server, coordinator.Action, Id, Note) { Prepared = _position }, after);
         if (WhyGone is { } why)
         {
             State = LocalState.Ended; // the coordinator looks for its end after all orders
@@ -195,7 +204,8 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
                 State = LocalState.Active;
                 coordinator.AskForVotes();
                 break;
-            case (Ready, LocalState.Preparing):
+            case (Ready ready, LocalState.Preparing):
+                _position = ready.Prepared;
                 State = LocalState.Ready;
                 coordinator.VoteArrived();
                 break;
@@ -256,7 +266,7 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
 
         if (State == LocalState.Committing)
         {
-            Order(new Commit(Server, coordinator.Action, Id), coordinator.DecidedAt);
+            Order(new Commit(Server, coordinator.Action, Id) { Prepared = _position }, coordinator.DecidedAt);
         }
     }
 
@@ -267,6 +277,10 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
         {
             case (LocalState.CommittingOnePhase, FoundState.Committed):
                 Finished(new Done(Server, coordinator.Action, Id, DoneOutcome.Committed, ""));
+                break;
+            case (LocalState.CommittingOnePhase, null) when at.MayHaveLost(_position):
+                Finished(new Done(Server, coordinator.Action, Id, DoneOutcome.Hazard,
+                    "It was told to commit, and has since lost records of its journal. The outcome is unknown."));
                 break;
             case (LocalState.CommittingOnePhase, FoundState.RolledBack or null):
                 Finished(new Done(Server, coordinator.Action, Id, DoneOutcome.RolledBack, ""));

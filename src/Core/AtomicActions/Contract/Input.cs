@@ -1,3 +1,4 @@
+using Ccr.Core.Protocol.Messages.Profile;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -81,7 +82,11 @@ internal sealed record SessionReceived(SessionId Session, SessionMessage Message
 /// <param name="IsDatabase">A database of this node: it ends application branches by name, and scans for them.</param>
 internal sealed record ServerUp(
     SessionId Session, string Server, long Incarnation, IReadOnlyList<string> Addresses, bool IsDatabase = false)
-    : Input;
+    : Input
+{
+    /// <inheritdoc cref="Register.Starts"/>
+    public IReadOnlyList<JournalPosition>? Starts { get; init; }
+}
 
 /// <summary>
 /// Identifiers of this epoch that a session may open by itself (every lane is told, before the session is).

@@ -62,7 +62,7 @@ internal sealed class Branches
 
     /// <summary>Servers that promised, for the log.</summary>
     internal ValueList<ServerBranch> ReadyServers() =>
-        [.. _locals.ToArray(b => b.State == LocalState.Ready, b => new ServerBranch(b.Server, b.Id, b.Note))];
+        [.. _locals.ToArray(b => b.State == LocalState.Ready, b => b.Record)];
 
     /// <summary>Nodes that promised, for the log.</summary>
     internal ValueList<Subordinate> ReadyNodes() =>

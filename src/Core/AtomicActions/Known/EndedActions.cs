@@ -116,6 +116,23 @@ internal sealed class EndedActions(Lane lane)
     /// </summary>
     internal void MarkUnknown(AtomicActionId action) => MoveHorizon(action, forced: true);
 
+    /// <summary>
+    /// A Server may have lost what it decided alone. The horizon passes all actions of earlier starts, which no record
+    /// names, and those whose outcome only that Server had on a disk (SEM-24).
+    /// </summary>
+    internal void MarkLostAt(string server)
+    {
+        if (lane.Self.Epoch > 1)
+        {
+            MarkUnknown(new AtomicActionId(lane.SelfTitle, Suffix.OfCounter(lane.Self.Epoch - 1, long.MaxValue)));
+        }
+
+        foreach (EndedAction ended in _oldestFirst.Where(one => (one.OnePhase?.Server ?? one.Found?.Server) == server))
+        {
+            MoveHorizon(ended);
+        }
+    }
+
     /// <summary>Drops what is past retention or over the count.</summary>
     internal void DropOld()
     {

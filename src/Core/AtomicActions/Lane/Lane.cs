@@ -256,7 +256,7 @@ internal sealed class Lane
         NodeReceived received => Handled.By(this, received, static (lane, received) =>
             lane.Damages.Received(received.Node, received.Message)),
         ServerUp up => Handled.By(this, up, static (lane, up) =>
-            lane.Servers.Up(new LocalServer(up.Session, up.Server, up.Incarnation, up.Addresses, up.IsDatabase))),
+            lane.Servers.Up(new(up.Session, up.Server, up.Incarnation, up.Addresses, up.IsDatabase, up.Starts))),
         ActionsLeased leased => Handled.By(this, leased, static (lane, leased) => lane.Leases.Add(leased)),
         SessionDown down => Handled.By(this, down, static (lane, down) => lane.End(down.Session)),
         RecoveryAsked asked => Handled.By(this, asked, static (lane, asked) =>

@@ -96,6 +96,7 @@ internal sealed class LaneRecovery(Lane lane)
                 return null;
             case OnePhaseServer onePhase:
                 lane.Known.MayBeKnownTo(onePhase.Server);
+                lane.Servers.Recovered(onePhase);
                 return null;
             case OutcomeHorizon horizon:
                 lane.Ended.Recovered(horizon);

@@ -1,4 +1,5 @@
 using Ccr.AtomicActions.Contract;
+using Ccr.Core.Protocol.Messages.Profile;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.AtomicActions;
@@ -9,8 +10,18 @@ namespace Ccr.AtomicActions;
 /// <param name="Incarnation">Its incarnation.</param>
 /// <param name="Addresses">Where Clients reach it.</param>
 /// <param name="IsDatabase">A database of this node: it ends enlisted branches by name, and scans for them.</param>
+/// <param name="Starts">This start, and then those of which its journal has lost nothing (SEM-24).</param>
 internal sealed record LocalServer(
-    SessionId Session, string Server, long Incarnation, IReadOnlyList<string> Addresses, bool IsDatabase = false);
+    SessionId Session, string Server, long Incarnation, IReadOnlyList<string> Addresses, bool IsDatabase = false,
+    IReadOnlyList<JournalPosition>? Starts = null)
+{
+    /// <summary>Null if it does not name its starts. Its reports are then taken to be complete.</summary>
+    internal JournalPosition? Start => Starts is [var current, ..] ? current : null;
+
+    /// <summary>True if its report may lack what it decided alone in that start.</summary>
+    internal bool MayHaveLost(JournalPosition? start) =>
+        start is not null && Starts?.All(whole => whole.Start != start.Start) == true;
+}
 
 /// <summary>The Servers of this node, as one lane knows them: who is there, and what they answer.</summary>
 internal sealed class LocalServers(Lane lane)
@@ -18,6 +29,9 @@ internal sealed class LocalServers(Lane lane)
     private readonly Dictionary<string, LocalServer> _byName = new(StringComparer.Ordinal);
     private readonly Dictionary<string, string> _labels = new(StringComparer.Ordinal);
     private readonly HashSet<string> _decidedAlone = new(StringComparer.Ordinal);
+
+    /// <summary>The last start of each Server that the log names as one that may have decided alone.</summary>
+    private readonly Dictionary<string, JournalPosition?> _decidingStarts = new(StringComparer.Ordinal);
 
     internal LocalServer? Find(string server) => _byName.GetValueOrDefault(server);
 
@@ -42,8 +56,16 @@ internal sealed class LocalServers(Lane lane)
     /// A Server may from now on hold outcomes that it decided alone: noted once an epoch, so that after a restart
     /// nobody is told "rolled back" before that Server has reported (SEM-5).
     /// </summary>
-    internal long NoteOnePhase(string server) =>
-        _decidedAlone.Add(server) ? lane.Append(new OnePhaseServer(server), forced: true) : lane.ForcedPosition;
+    internal long NoteOnePhase(string server)
+    {
+        JournalPosition? start = Find(server)?.Start;
+        bool isNew = _decidedAlone.Add(server) || _decidingStarts[server] != start;
+        _decidingStarts[server] = start;
+        return isNew ? lane.Append(new OnePhaseServer(server) { Start = start }, forced: true) : lane.ForcedPosition;
+    }
+
+    /// <summary>From the log, after a restart.</summary>
+    internal void Recovered(OnePhaseServer record) => _decidingStarts[record.Server] = record.Start;
 
     /// <summary>It has registered: its branches of earlier sessions are told, and it reports what it found.</summary>
     internal void Up(LocalServer server)
@@ -51,6 +73,12 @@ internal sealed class LocalServers(Lane lane)
         lane.Owed.Reports(server);
         _byName[server.Server] = server;
         _labels[server.Server] = LocalBranch.LabelOf(server.Server);
+        if (server.MayHaveLost(_decidingStarts.GetValueOrDefault(server.Server)))
+        {
+            lane.Ended.MarkLostAt(server.Server);
+            NoteOnePhase(server.Server); // or each later start would doubt all before it
+        }
+
         foreach (Coordinator coordinator in lane.Actions.All.ToArray())
         {
             foreach (LocalBranch branch in coordinator.Branches.Locals.Where(b => b.Server == server.Server).ToArray())

@@ -20,7 +20,7 @@ internal static class NodeCommands
     {
         Init(context), Trust(context), Distrust(context), RenewCommand.Create(context), Certificates(context),
         HeuristicCommands.ResetNode(context), NewLogCommand.Create(context),
-        PromisesCommand.Create(context),
+        PromisesCommand.Create(context), KeptCommand.Create(context),
     };
 
     /// <summary>The node's certificates; who may not look into its folder is told that, not "none".</summary>

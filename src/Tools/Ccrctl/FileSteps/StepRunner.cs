@@ -111,7 +111,7 @@ internal sealed class StepRunner(CcrFiles files, AtomicAction action)
             return Encoding.UTF8.GetBytes(step.Text + "\n");
         }
 
-        const int Limit = FileLimits.FileOctetsMax;
+        const int Limit = 16 << 20;
         return await Task.Run(() => LimitedInput.ReadFile(TypedPath.Expand(path), Limit), cancellation)
             .WaitAsync(cancellation) ?? throw Refused(LimitedInput.TooLarge($"'{path}'", Limit));
     }

@@ -1,4 +1,5 @@
 using Ccr.AtomicActions.Contract;
+using Ccr.Core.Protocol.Messages.Profile;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -43,6 +44,9 @@ internal sealed class FakeServer(Node node, string name)
     /// <summary>The damage that its one-phase commits end with.</summary>
     public DamageKind? OnePhaseDamage { get; set; }
 
+    /// <summary>The starts that it names, the newest first. Null: it names none.</summary>
+    public List<JournalPosition>? Starts { get; set; }
+
     public List<BranchMessage> Orders { get; } = [];
 
     /// <summary>What it was told of Servers that it asked for.</summary>
@@ -77,7 +81,7 @@ internal sealed class FakeServer(Node node, string name)
         }
 
         Session = Node.NewSession(Receive);
-        Node.Input(new ServerUp(Session, Name, Incarnation, ["unix:/" + Name]));
+        Node.Input(new ServerUp(Session, Name, Incarnation, ["unix:/" + Name]) { Starts = Starts });
         List<FoundBranch> found =
         [
             .. Prepared.Select(p => new FoundBranch(p.Key.Action, p.Key.Branch, p.Value, FoundState.Ready)),
@@ -178,7 +182,7 @@ internal sealed class FakeServer(Node node, string name)
         if (vote is true)
         {
             Prepared[key] = Node.Self;
-            return new Ready(Name, key.Action, key.Branch);
+            return new Ready(Name, key.Action, key.Branch) { Prepared = Starts?[0] };
         }
 
         Finish(begun && vote is false, key, false);

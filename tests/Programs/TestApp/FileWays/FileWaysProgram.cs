@@ -16,7 +16,7 @@ internal static class FileWaysProgram
         {
             await using CcrClient client = await CcrClient.ConnectAsync(Path.Combine(args[1], "manager.sock"));
             await using CcrFiles files = new();
-            await Turns.ServeAsync("transfer", new WithNodes(client, files).Named);
+            await Turns.ServeAsync("transfer", new WithNodes(client, files, args[1..3]).Named);
         }
         else
         {

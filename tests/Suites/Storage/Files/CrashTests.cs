@@ -53,8 +53,7 @@ public sealed class CrashTests
         { nameof(FaultPoint.OutcomeWritten), 1, true },
         { nameof(FaultPoint.OutcomeForced), 1, false },
         { nameof(FaultPoint.OutcomeForced), 1, true },
-        { nameof(FaultPoint.ImageRemoved), 1, true },
-        { nameof(FaultPoint.RemovalForced), 1, true },
+        { nameof(FaultPoint.ImageListed), 1, true },
     };
 
     [Theory]
@@ -92,7 +91,7 @@ public sealed class CrashTests
         Assert.Equal(BranchAnswer.Committed, bench.Commit(CrashScenario.Action));
         Assert.Equal(CrashScenario.After(isLarge), CrashScenario.Files(bench.Root));
         Assert.False(bench.Store.HasRecords);
-        Assert.Empty(bench.StateFiles("outcome-"));
+        Assert.Empty(bench.StateFiles("image-"));
         Assert.Empty(bench.Warnings);
     }
 
@@ -111,7 +110,7 @@ public sealed class CrashTests
         }
         else
         {
-            Assert.True(point is nameof(FaultPoint.BeforeImage) or nameof(FaultPoint.ImageCreated), point);
+            Assert.True(Enum.Parse<FaultPoint>(point) <= (isLarge ? FaultPoint.ImageForced : 0), point);
             Assert.Equal(CrashScenario.Before, CrashScenario.Files(bench.Root));
         }
 

@@ -25,7 +25,7 @@ public sealed class DamageTests
 
         BranchAnswer answer = bench.Commit(action);
         Assert.Equal(DoneOutcome.Mix, answer.Outcome);
-        Assert.Contains("'a' was changed by a program that takes no lock", answer.Text);
+        Assert.Contains("'a' was changed by another program", answer.Text);
         Assert.Equal("intruder", bench["a"]);
         Assert.Equal("new b", bench["b"]);
         Assert.Single(bench.StateFiles("kept-"));
@@ -34,7 +34,7 @@ public sealed class DamageTests
         Assert.Empty(bench.Store.Found());
         Assert.Equal(answer, bench.Commit(action));
         bench.Store.ForgetBranch(action, Workbench.Branch());
-        Assert.Empty(bench.StateFiles("outcome-"));
+        Assert.False(bench.Store.HasRecords);
     }
 
     [Fact]

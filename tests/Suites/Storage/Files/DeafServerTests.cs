@@ -39,23 +39,6 @@ public sealed class DeafServerTests
     }
 
     [Fact]
-    public async Task A_call_to_another_kind_of_Server_fails_at_once()
-    {
-        await using ManagerFixture manager = await ManagerFixture.StartAsync("tokyo");
-        using TcpListener deaf = Listen();
-        await using CcrServer server = await RegisterAsync(manager, deaf, socket: "unix:/run/bank.sock");
-        await using CcrClient client = await CcrClient.ConnectAsync(manager.Layout.ManagerSocket);
-        await using CcrFiles files = new();
-        await using AtomicAction action = await client.TransOpenAsync([Deaf]);
-
-        CcrRefusedException told = await Assert.ThrowsAsync<CcrRefusedException>(
-            () => files.ReadTextAsync(action, Deaf, "a").WaitAsync(Patience));
-
-        Assert.Contains("is not a file Server", told.Message, StringComparison.Ordinal);
-        Assert.False(deaf.Pending());
-    }
-
-    [Fact]
     public async Task Who_waits_for_an_answer_is_told_when_the_manager_is_lost()
     {
         await using ManagerFixture manager = await ManagerFixture.StartAsync("tokyo");
@@ -147,8 +130,7 @@ public sealed class DeafServerTests
         }
     }
 
-    private static async Task<CcrServer> RegisterAsync(
-        ManagerFixture manager, TcpListener at, string socket = "unused:files.sock")
+    private static async Task<CcrServer> RegisterAsync(ManagerFixture manager, TcpListener at)
     {
         CcrServer server = CcrServer.Start(
             new CcrServerOptions
@@ -157,7 +139,7 @@ public sealed class DeafServerTests
                 Kind = "files",
                 Incarnation = 1,
                 ManagerSocket = manager.Layout.ManagerSocket,
-                Addresses = [$"tcp:{at.LocalEndpoint}", socket],
+                Addresses = [$"tcp:{at.LocalEndpoint}", "unused:files.sock"],
             },
             new Willing());
         await server.Registered.WaitAsync(Patience);

@@ -1,8 +1,8 @@
-using Ccr.AtomicActionLog;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Files.Store;
 using Ccr.Resources.Files.Tests.Support;
+using Ccr.Storage.Tests.Files.Support;
 
 namespace Ccr.Resources.Files.Tests;
 
@@ -53,8 +53,10 @@ public sealed class JournalTests
     [InlineData(new[] { 4 }, "new a", "new c")]
     [InlineData(new[] { 5 }, "new a", "new c")]
     [InlineData(new[] { 7 }, "new a", "old c")]
-    [InlineData(new[] { 4, 5 }, "old a", "new c")]
-    public async Task A_damaged_record_costs_only_the_branches_that_it_may_hide(int[] damaged, string a, string c)
+    [InlineData(new[] { 4, 5 }, "new a", "new c")]
+    [InlineData(new[] { 4, 5 }, "old a", "new c", false)]
+    public async Task A_damaged_record_costs_only_the_branches_that_it_may_hide(
+        int[] damaged, string a, string c, bool hasNotes = true)
     {
         using Workbench bench = await Open();
         AtomicActionId first = await PrepareAsync(bench, "a", "new a"), ended = await PrepareAsync(bench, "b", "new b");
@@ -62,17 +64,22 @@ public sealed class JournalTests
         bench.Commit(await PrepareAsync(bench, "b", "old b"));
         AtomicActionId last = await PrepareAsync(bench, "c", "new c");
         bench.Store.Dispose();
-        Damage(bench, damaged);
+        StateCopy.Damage(bench, damaged);
+        if (!hasNotes)
+        {
+            File.Delete(bench.NotesFile);
+        }
 
         await bench.OpenAsync();
         await bench.ReopenAsync();
 
         Assert.Equal(a == "new a" ? DoneOutcome.Committed : DoneOutcome.Hazard, bench.Commit(first).Outcome);
         Assert.Equal(c == "new c" ? DoneOutcome.Committed : DoneOutcome.Hazard, bench.Commit(last).Outcome);
-        Assert.Equal(DoneOutcome.Hazard, bench.Commit(ended).Outcome);
+        bool isHit = damaged is [3] or [4, 5];
+        Assert.Equal(isHit ? DoneOutcome.Hazard : DoneOutcome.Committed, bench.Commit(ended).Outcome);
         Assert.Equal((a, "old b", c), (bench["a"], bench["b"], bench["c"]));
         Assert.Equal(damaged.Length > 1, bench.StateFiles("kept-") is not []);
-        Assert.Contains(bench.Warnings, warning => warning.Contains("journal-damaged-", StringComparison.Ordinal));
+        Assert.Contains(bench.Warnings, warning => warning.Contains("a new journal", StringComparison.Ordinal));
         Assert.Equal(BranchAnswer.Committed, bench.Commit(await PrepareAsync(bench, "b", "later")));
     }
 
@@ -85,7 +92,7 @@ public sealed class JournalTests
         bench.Store.CommitOnePhase(action, Workbench.Branch(), Workbench.Manager);
         bench.Store.Dispose();
         bench["a"] = "old a";
-        Damage(bench, 3);
+        StateCopy.Damage(bench, 3);
 
         await bench.OpenAsync();
 
@@ -120,7 +127,7 @@ public sealed class JournalTests
         AtomicActionId action = await PrepareAsync(bench, "a", "new a");
         bench.Commit(action);
         bench.Store.Dispose();
-        Damage(bench, 3);
+        StateCopy.Damage(bench, 3);
 
         await bench.OpenAsync();
 
@@ -147,18 +154,6 @@ public sealed class JournalTests
     }
 
     private static string JournalOf(Workbench bench) => Path.Combine(bench.State, "journal");
-
-    private static void Damage(Workbench bench, params int[] sequences)
-    {
-        InspectedRecord[] records = [.. LogInspector.Read(JournalOf(bench))];
-        foreach (InspectedRecord record in sequences.Select(sequence => records[sequence - 1]))
-        {
-            string path = Path.Combine(JournalOf(bench), record.File);
-            byte[] octets = File.ReadAllBytes(path);
-            octets[record.Offset + 40] ^= 4;
-            File.WriteAllBytes(path, octets);
-        }
-    }
 
     private static async Task<AtomicActionId> PrepareAsync(Workbench bench, string path, string content)
     {

@@ -48,7 +48,7 @@ public sealed class MovedFolderTests : IDisposable
 
         using FileStore store = await OpenAsync(New);
         BranchAnswer answer = store.Commit(action, Workbench.Branch(), Workbench.Manager);
-        Assert.Contains("'a' was changed by a program that takes no lock", answer.Text);
+        Assert.Contains("'a' was changed by another program", answer.Text);
         Assert.Equal(("changed on the way", "new b"), (Read(New, "a"), Read(New, "b")));
     }
 

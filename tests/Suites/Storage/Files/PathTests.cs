@@ -71,16 +71,17 @@ public sealed class PathTests
         byte[] octet = [1];
         Assert.Equal(RefusalCode.ProtocolError, (await bench.Refused(action, "a", new WriteFile(-1, octet))).Code);
         Assert.Equal(RefusalCode.ProtocolError, (await bench.Refused(action, "a", new ReadFile(false, -1, 1))).Code);
-        foreach (long offset in new[] { FileLimits.FileOctetsMax, long.MaxValue })
+        foreach (long offset in new[] { FileLimits.BranchOctetsMax, long.MaxValue })
         {
             Assert.Equal(RefusalCode.Limit, (await bench.Refused(action, "a", new WriteFile(offset, octet))).Code);
         }
 
-        await bench.Do(action, "a", new WriteFile(FileLimits.FileOctetsMax - 1, octet));
+        const int Quarter = FileLimits.BranchOctetsMax / 4;
+        await bench.Do(action, "a", new WriteFile(Quarter - 1, octet));
         for (int i = 1; i < 4; i++)
         {
             await bench.Replace(action, $"f{i}", "");
-            await bench.Do(action, $"f{i}", new WriteFile(FileLimits.FileOctetsMax - 1, octet));
+            await bench.Do(action, $"f{i}", new WriteFile(Quarter - 1, octet));
         }
 
         Refusal full = await bench.Refused(action, "one-more", new ReplaceFile(octet));

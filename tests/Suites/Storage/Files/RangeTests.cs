@@ -82,6 +82,7 @@ public sealed class RangeTests
         }
 
         bench.Store.Dispose();
+        File.Delete(bench.NotesFile); // any of the commits may have begun
         foreach ((int i, (_, byte[] old, byte[] fresh)) in runs.Index())
         {
             File.WriteAllBytes(Path.Combine(bench.Root, $"{i}"), Torn(old, fresh, random));

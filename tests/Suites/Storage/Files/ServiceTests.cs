@@ -61,9 +61,7 @@ public sealed class ServiceTests
         Assert.True((await action.TransCloseAsync()).IsCommitted);
 
         Assert.Equal(big, File.ReadAllBytes(Path.Combine(node.Root, "big")));
-        await Until.TrueAsync(
-            () => Directory.GetFiles(node.Manager.Layout.FilesStateDirectory, "outcome-*").Length == 0,
-            "the manager has the outcome forgotten");
+        Assert.Empty(Directory.GetFiles(node.Manager.Layout.FilesStateDirectory, "image-*"));
     }
 
     [Fact]

@@ -22,11 +22,11 @@ public sealed class WholeCallTests
         await using CcrFiles files = new();
         File.WriteAllText(Path.Combine(node.Root, "scan"), "old");
         await using AtomicAction action = await client.TransOpenAsync([Tokyo]);
-        byte[] large = new byte[FileLimits.FileOctetsMax + 1];
+        byte[] large = new byte[FileLimits.BranchOctetsMax + 1];
 
         await PastLimitAsync(files.ReplaceAsync(action, Tokyo, "scan", large));
         await PastLimitAsync(files.AppendAsync(action, Tokyo, "scan", large.AsMemory(2)));
-        await PastLimitAsync(files.WriteAsync(action, Tokyo, "scan", 14 * MiB, large.AsMemory(0, 3 * MiB)));
+        await PastLimitAsync(files.WriteAsync(action, Tokyo, "scan", 62 * MiB, large.AsMemory(0, 3 * MiB)));
         for (int i = 0; i < 4; i++)
         {
             await files.ReplaceTextAsync(action, Tokyo, $"fill-{i}", "");

@@ -93,8 +93,8 @@ public sealed class FolderTests : IDisposable
         Assert.Equal(Problem.None, Folder.Replace(_folder, "a", "b").Problem);
         Assert.Equal("a", File.ReadAllText(Path.Combine(_root, "b")));
         Assert.Equal(Problem.None, Folder.Rename(_folder, "b", "c").Problem);
-        Assert.Equal(Problem.None, Folder.Link(_folder, "c", "d").Problem);
-        Assert.Equal(Problem.Taken, Folder.Link(_folder, "c", "d").Problem);
+        Assert.Equal(Problem.None, Folder.Link(_folder, "c", _folder, "d").Problem);
+        Assert.Equal(Problem.Taken, Folder.Link(_folder, "c", _folder, "d").Problem);
         Assert.Equal(["c", "d"], Directory.GetFiles(_root).Select(Path.GetFileName).Order());
     }
 

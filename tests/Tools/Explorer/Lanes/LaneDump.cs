@@ -21,6 +21,7 @@ internal sealed class LaneDump : IDisposable
     private static readonly HashSet<string> SkippedFields = new(StringComparer.Ordinal)
     {
         "Lane._batch", "Lane.Deadlines", "Upward.Note", "Coordinator.Why", "EndedAction.Why",
+        "LocalServers._decidingStarts", // no Server here names its starts
     };
 
     private static readonly HashSet<Type> SkippedTypes = [typeof(LaneOptions), typeof(LaneCounters)];

@@ -32,6 +32,7 @@ internal closed record FileOperation : IBerValue
             2 => AppendFile.Read(ref inner),
             3 => ReplaceFile.Read(ref inner),
             4 => new DeleteFile(),
+            5 => MoveFile.Read(ref inner),
             _ => null,
         };
         if (operation is null)

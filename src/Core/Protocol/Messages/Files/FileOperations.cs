@@ -68,3 +68,16 @@ internal sealed record DeleteFile() : FileOperation
     {
     }
 }
+
+/// <summary>Give the file another path, at which there is none.</summary>
+internal sealed record MoveFile(string To) : FileOperation
+{
+    /// <summary>Among the addresses of a Server that knows this operation. Release 0.7.0 does not.</summary>
+    internal const string Announced = "moves:1";
+
+    private protected override int Alternative => 5;
+
+    private protected override void WriteFields(BerWriter writer) => writer.WriteText(C0, To);
+
+    internal static MoveFile Read(ref BerReader reader) => new(reader.ReadText(C0));
+}

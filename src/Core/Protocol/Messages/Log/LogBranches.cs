@@ -1,3 +1,4 @@
+using Ccr.Core.Protocol.Messages.Profile;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -32,6 +33,9 @@ internal sealed record Subordinate(NodeName Node, BranchId Branch, string Addres
 /// <param name="Note">Of an application branch: what its database's Server needs to end it; else null.</param>
 internal sealed record ServerBranch(string Server, BranchId Branch, string? Note = null) : IBerValue
 {
+    /// <inheritdoc cref="Ready.Prepared"/>
+    public JournalPosition? Prepared { get; init; }
+
     /// <inheritdoc/>
     public void Write(BerWriter writer, int tag)
     {
@@ -39,13 +43,17 @@ internal sealed record ServerBranch(string Server, BranchId Branch, string? Note
         writer.WriteServerName(C0, Server);
         writer.WriteBranch(C1, Branch);
         writer.WriteOptionalText(C2, Note);
+        Prepared?.Write(writer, C3);
         writer.End(mark);
     }
 
     internal static ServerBranch Read(ref BerReader reader, int tag)
     {
         BerReader inner = reader.Enter(tag);
-        ServerBranch value = new(inner.ReadServerName(C0), inner.ReadBranch(C1), inner.ReadOptionalText(C2));
+        ServerBranch value = new(inner.ReadServerName(C0), inner.ReadBranch(C1), inner.ReadOptionalText(C2))
+        {
+            Prepared = JournalPosition.ReadOptional(ref inner, C3),
+        };
         inner.End();
         return value;
     }

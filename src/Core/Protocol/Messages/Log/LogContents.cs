@@ -1,3 +1,4 @@
+using Ccr.Core.Protocol.Messages.Profile;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -199,14 +200,21 @@ internal sealed record Checkpoint(int Part, int Parts, ManagerIdentity Identity,
 /// </summary>
 internal sealed record OnePhaseServer(string Server) : LogContent
 {
+    /// <summary>The start of the Server that is asked to decide, if it names its starts (SEM-24).</summary>
+    public JournalPosition? Start { get; init; }
+
     private protected override int Alternative => 7;
 
     private protected override void WriteFields(BerWriter writer)
     {
         writer.WriteServerName(C0, Server);
+        Start?.Write(writer, C1);
     }
 
-    internal static OnePhaseServer Read(ref BerReader reader) => new(reader.ReadServerName(C0));
+    internal static OnePhaseServer Read(ref BerReader reader) => new(reader.ReadServerName(C0))
+    {
+        Start = JournalPosition.ReadOptional(ref reader, C1),
+    };
 }
 
 /// <summary>What an operator did, for the record.</summary>

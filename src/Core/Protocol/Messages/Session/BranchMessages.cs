@@ -1,3 +1,4 @@
+using Ccr.Core.Protocol.Messages.Profile;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -38,10 +39,22 @@ internal sealed record Prepare(string Server, AtomicActionId Action, BranchId Br
 internal sealed record Ready(string Server, AtomicActionId Action, BranchId Branch)
     : BranchMessage(Server, Action, Branch)
 {
+    /// <summary>The Server's record of the branch, which the manager repeats in its order (SEM-24).</summary>
+    public JournalPosition? Prepared { get; init; }
+
     private protected override int Alternative => 20;
 
+    private protected override void WriteFields(BerWriter writer)
+    {
+        base.WriteFields(writer);
+        Prepared?.Write(writer, C3);
+    }
+
     internal static Ready Read(ref BerReader reader) => new(
-        reader.ReadServerName(C0), reader.ReadAction(C1), reader.ReadBranch(C2));
+        reader.ReadServerName(C0), reader.ReadAction(C1), reader.ReadBranch(C2))
+    {
+        Prepared = JournalPosition.ReadOptional(ref reader, C3),
+    };
 }
 
 /// <summary>Server to manager: the branch changed nothing and is over.</summary>
@@ -78,16 +91,23 @@ internal sealed record BranchRefused(string Server, AtomicActionId Action, Branc
 internal sealed record Commit(string Server, AtomicActionId Action, BranchId Branch, string? Note = null)
     : BranchMessage(Server, Action, Branch)
 {
+    /// <inheritdoc cref="Ready.Prepared"/>
+    public JournalPosition? Prepared { get; init; }
+
     private protected override int Alternative => 23;
 
     private protected override void WriteFields(BerWriter writer)
     {
         base.WriteFields(writer);
         writer.WriteOptionalText(C3, Note);
+        Prepared?.Write(writer, C4);
     }
 
     internal static Commit Read(ref BerReader reader) => new(
-        reader.ReadServerName(C0), reader.ReadAction(C1), reader.ReadBranch(C2), reader.ReadOptionalText(C3));
+        reader.ReadServerName(C0), reader.ReadAction(C1), reader.ReadBranch(C2), reader.ReadOptionalText(C3))
+    {
+        Prepared = JournalPosition.ReadOptional(ref reader, C4),
+    };
 }
 
 /// <summary>Manager to Server: decide alone, and keep the outcome until <see cref="ForgetBranch"/> (SEM-5).</summary>

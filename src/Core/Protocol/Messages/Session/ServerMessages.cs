@@ -1,3 +1,4 @@
+using Ccr.Core.Protocol.Messages.Profile;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -12,6 +13,9 @@ internal sealed record Register(
     /// <inheritdoc cref="Register"/>
     public IReadOnlyList<string> Addresses { get; init => field = ValueList.Of(value); } = ValueList.Of(Addresses);
 
+    /// <summary>This start, and then those of which its journal has lost nothing. Null: it does not say.</summary>
+    public IReadOnlyList<JournalPosition>? Starts { get; init => field = value is null ? null : ValueList.Of(value); }
+
     private protected override int Alternative => 14;
 
     private protected override void WriteFields(BerWriter writer)
@@ -21,11 +25,18 @@ internal sealed record Register(
         writer.WriteText(C2, Kind);
         writer.WriteInteger(C3, Incarnation);
         writer.WriteTexts(C4, Addresses);
+        if (Starts is not null)
+        {
+            writer.WriteList(C5, Starts);
+        }
     }
 
     internal static Register Read(ref BerReader reader) => new(
         reader.ReadNatural(C0), reader.ReadServerName(C1), reader.ReadText(C2),
-        reader.ReadInteger(C3, 1, long.MaxValue), reader.ReadTexts(C4));
+        reader.ReadInteger(C3, 1, long.MaxValue), reader.ReadTexts(C4))
+    {
+        Starts = reader.NextIs(C5) ? reader.ReadList(C5, JournalPosition.Read) : null,
+    };
 }
 
 /// <summary>Answers <see cref="Register"/>: who the manager is.</summary>

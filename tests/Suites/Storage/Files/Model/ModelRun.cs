@@ -47,7 +47,7 @@ internal sealed partial class ModelRun(int seed, Dictionary<string, int> seen) :
 
     private static byte[] MakeNoise()
     {
-        byte[] noise = new byte[FileLimits.FileOctetsMax + 1_000];
+        byte[] noise = new byte[MemoryOctets + 1_000];
         new Random(1).NextBytes(noise);
         return noise;
     }
@@ -84,7 +84,7 @@ internal sealed partial class ModelRun(int seed, Dictionary<string, int> seen) :
         < 2 => new ReadFile(_random.Next(3) == 0, Any(0, 0, 20, FileLimits.ContentOctetsMax - 50), 100),
         < 6 => new ReplaceFile(DrawContent()),
         6 => new AppendFile(DrawContent()),
-        7 => new WriteFile(Any(0, 7, 7, 300, -1, FileLimits.FileOctetsMax - (1 << 20)), DrawContent()),
+        7 => new WriteFile(Any(0, 7, 7, 300, -1, 15 << 20, 2 * FileLimits.BranchOctetsMax), DrawContent()),
         _ => new DeleteFile(),
     };
 
@@ -93,7 +93,7 @@ internal sealed partial class ModelRun(int seed, Dictionary<string, int> seen) :
         const int Part = FileLimits.ContentOctetsMax;
         int length = _random.Next(7) > 0
             ? _random.Next(40)
-            : Any(Part, Part + 1, Part + 1, (2 * Part) + 9, MemoryOctets + 1, FileLimits.FileOctetsMax + 1);
+            : Any(Part, Part + 1, Part + 1, (2 * Part) + 9, MemoryOctets + 1);
         return Noise.AsMemory(_random.Next(900), length);
     }
 

@@ -123,7 +123,7 @@ internal sealed class TreeModel
         ModelTransaction asker, string path, byte[] before, long offset, ReadOnlyMemory<byte> content)
     {
         long length = Math.Max(before.Length, offset + content.Length);
-        if (length > FileLimits.FileOctetsMax)
+        if (length > FileLimits.BranchOctetsMax)
         {
             return RefusalCode.Limit;
         }

@@ -56,6 +56,7 @@ internal static class CrashScenario
         {
             Root = root,
             StateFolder = state,
+            NotesFile = Path.Combine(state, "..", "commits"),
             Fault = point =>
             {
                 if (point == at && ++passed == nth)

@@ -7,7 +7,7 @@ namespace Ccr.Resources.Files.Tests.Support;
 internal static class MemoryScenario
 {
     internal const long HeapOctets = 80 << 20;
-    internal const int Files = 30;
+    internal const int Files = 30, FileOctets = 16 << 20;
 
     /// <summary>Makes the large files. They hold zeros, which take no space.</summary>
     internal static void LayOut(string root)
@@ -15,7 +15,7 @@ internal static class MemoryScenario
         foreach (int i in Enumerable.Range(0, Files))
         {
             using FileStream file = File.Create(Path.Combine(root, $"f{i}"));
-            file.SetLength(FileLimits.FileOctetsMax);
+            file.SetLength(FileOctets);
         }
     }
 
@@ -48,7 +48,7 @@ internal static class MemoryScenario
             {
                 store.Begin(actions[i], Workbench.Branch());
                 FilesRequest first = Workbench.Request(store, actions[i], $"f{i}", new ReplaceFile(default));
-                answer = await store.ServeAsync(first with { Following = FileLimits.FileOctetsMax });
+                answer = await store.ServeAsync(first with { Following = FileOctets });
             }
 
             Console.WriteLine((answer as FilesRefused)?.Refusal.Text);

@@ -1,3 +1,4 @@
+using Ccr.Core.Protocol.Messages.Profile;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Files.Store;
 
@@ -10,8 +11,9 @@ internal static class StoreOrders
         this FileStore store, AtomicActionId id, BranchId branch, ManagerIdentity by) =>
         store.PrepareAsync(id, branch, by).GetAwaiter().GetResult();
 
-    internal static BranchAnswer Commit(this FileStore store, AtomicActionId id, BranchId branch, ManagerIdentity by) =>
-        store.CommitAsync(id, branch, by).GetAwaiter().GetResult();
+    internal static BranchAnswer Commit(
+        this FileStore store, AtomicActionId id, BranchId branch, ManagerIdentity by, JournalPosition? vote = null) =>
+        store.CommitAsync(id, branch, by, vote).GetAwaiter().GetResult();
 
     internal static BranchAnswer CommitOnePhase(
         this FileStore store, AtomicActionId id, BranchId branch, ManagerIdentity by) =>

@@ -1,9 +1,12 @@
 using System.Text;
 using Ccr.Common.Utilities;
+using Ccr.Core.Protocol.Messages.Profile;
+using Ccr.FileServer.Redo;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Files.Redo;
 using Ccr.Resources.Files.Store;
+using Ccr.Storage.Tests.Files.Support;
 using Microsoft.Win32.SafeHandles;
 
 namespace Ccr.Resources.Files.Tests.Support;
@@ -12,6 +15,7 @@ namespace Ccr.Resources.Files.Tests.Support;
 internal sealed class Workbench : IDisposable
 {
     private readonly string _folder;
+    private readonly Dictionary<(AtomicActionId, long), JournalPosition?> _votes = [];
     private ulong _counter;
 
     internal Workbench(string? below = null)
@@ -30,6 +34,13 @@ internal sealed class Workbench : IDisposable
     internal string Root => Path.Combine(_folder, "root");
 
     internal string State => Path.Combine(_folder, "state");
+
+    internal string NotesFile => Path.Combine(_folder, "commits");
+
+    internal FileWriter Writer { get; init; } = new();
+
+    /// <summary>When the machine was started.</summary>
+    internal DateTimeOffset Booted { get; set; } = DateTimeOffset.UnixEpoch;
 
     internal FileStore Store { get; private set; } = null!;
 
@@ -81,6 +92,9 @@ internal sealed class Workbench : IDisposable
         {
             Root = Root,
             StateFolder = State,
+            NotesFile = NotesFile,
+            Booted = Booted,
+            Writer = Writer,
             WaitLimitMs = waitLimitMs,
             StoreOctetsMax = storeOctetsMax,
             Time = Time,
@@ -137,11 +151,66 @@ internal sealed class Workbench : IDisposable
         return reply.Exists ? Encoding.UTF8.GetString(reply.Content.Span) : null;
     }
 
-    internal BranchAnswer Prepare(AtomicActionId action, long branch = 1) =>
-        Store.Prepare(action, Branch(branch), Manager);
+    /// <summary>Keeps the position of the vote for the commit, as a manager does.</summary>
+    internal BranchAnswer Prepare(AtomicActionId action, long branch = 1)
+    {
+        BranchAnswer vote = Store.Prepare(action, Branch(branch), Manager);
+        lock (_votes)
+        {
+            _votes.TryAdd((action, branch), Store.PositionOf(action, Branch(branch)));
+        }
 
-    internal BranchAnswer Commit(AtomicActionId action, long branch = 1) =>
-        Store.Commit(action, Branch(branch), Manager);
+        return vote;
+    }
+
+    internal BranchAnswer Commit(AtomicActionId action, long branch = 1)
+    {
+        JournalPosition? prepared;
+        lock (_votes)
+        {
+            prepared = _votes.GetValueOrDefault((action, branch));
+        }
+
+        return Store.Commit(action, Branch(branch), Manager, prepared);
+    }
+
+    internal BranchAnswer CommitOnePhase(AtomicActionId action) => Store.CommitOnePhase(action, Branch(), Manager);
+
+    /// <summary>Gives an order, and kills the Server at a point of it. Returns the answer if it passes none.</summary>
+    internal BranchAnswer? KillAt(Func<FaultPoint, bool> point, Func<BranchAnswer> order)
+    {
+        StateCopy? left = null;
+        Fault = at =>
+        {
+            if (left is null && point(at))
+            {
+                left = new StateCopy(this);
+                throw new OperationCanceledException();
+            }
+        };
+        try
+        {
+            return order();
+        }
+        catch (OperationCanceledException)
+        {
+            Store.Dispose();
+            left!.PutBack(withNotes: true);
+            return null;
+        }
+        finally
+        {
+            Fault = _ => { };
+        }
+    }
+
+    /// <summary>Ends the Server, and takes back what its stop has written.</summary>
+    internal void Kill()
+    {
+        StateCopy left = new(this);
+        Store.Dispose();
+        left.PutBack(withNotes: true);
+    }
 
     internal BranchAnswer Rollback(AtomicActionId action, long branch = 1) =>
         Store.Rollback(action, Branch(branch), Manager);
