@@ -99,7 +99,7 @@ public sealed class NodeLayout
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            throw new IOException(
+            throw FreeSpace.IsExhausted(failure) ? DiskFull(Root, failure) : new IOException(
                 $"The data directory '{Root}' cannot be written ({Printable.Clause(failure.Message)}): name another "
                 + "one with --data, or give this user write permission.",
                 failure);
@@ -119,6 +119,10 @@ public sealed class NodeLayout
         try
         {
             claim = new FileStream(In(service + ".lock"), FileMode.OpenOrCreate, FileAccess.Write, FileShare.None);
+        }
+        catch (IOException failure) when (FreeSpace.IsExhausted(failure))
+        {
+            throw DiskFull(Root, failure);
         }
         catch (IOException failure) when (failure is not DirectoryNotFoundException)
         {
@@ -140,10 +144,24 @@ public sealed class NodeLayout
     internal static void WriteAddress(string path, string address)
     {
         string fresh = $"{path}.{Environment.ProcessId}.new";
-        File.WriteAllText(fresh, address + "\n");
+        try
+        {
+            File.WriteAllText(fresh, address + "\n");
+        }
+        catch (IOException failure) when (FreeSpace.IsExhausted(failure))
+        {
+            File.Delete(fresh);
+            throw DiskFull(Path.GetDirectoryName(path), failure);
+        }
+
         FolderOwner.Take(fresh);
         NodeFiles.Replace(fresh, path);
     }
+
+    private static IOException DiskFull(string? directory, Exception cause) => new(
+        $"The disk or the quota of the data directory '{directory}' is full. Free some space, but delete nothing in "
+        + "'log' or 'files-state'. Then start again.",
+        cause);
 
     /// <summary>Reads an address file. Returns null if it does not exist.</summary>
     internal static string? ReadAddress(string path)

@@ -21,7 +21,7 @@ internal static class FilesPart
         Describe = (services, report) =>
         {
             FileServerOptions options = services.GetRequiredService<FileServerOptions>();
-            SettingsReport.Require(options.Complaint());
+            SettingsReport.Require(options.Complaint() ?? options.DirectoryComplaint());
             SettingsReport.CheckListening(options.Listen, options.Data, options.Host);
             report.AddCommon(options.Node, options.Data, options.Host, options.Access);
             report.AddSection("Files", options);

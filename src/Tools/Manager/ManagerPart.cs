@@ -65,6 +65,7 @@ internal static class ManagerPart
         DatabasesOptions databases = services.GetRequiredService<IOptions<DatabasesOptions>>().Value;
         report.AddCommon(options.Node, options.Data, options.Host, options.Access);
         SettingsReport.CheckListening(ListenAddresses.Parse(options.Listen).Primary, options.Data, options.Host);
+        CheckStored(options, isInCluster: services.GetService<ClusterOptions>() is not null);
         report.Add("Http", services.GetService<NodeEndpoints>()?.Address);
         services.GetService<ClusterOptions>()?.Describe(report.Add);
         report.AddSection("Manager", options);
@@ -85,6 +86,36 @@ internal static class ManagerPart
             report.Add($"{key}:Connection", "(hidden)"); // after a typo, any part of it can hold the password
             report.Add($"{key}:Driver", database.Driver);
             report.Add($"{key}:Path", database.Path);
+        }
+    }
+
+    /// <summary>Checks what a start would reject in the data directory.</summary>
+    private static void CheckStored(CcrManagerOptions options, bool isInCluster)
+    {
+        NodeLayout layout = new(options.Data);
+        try
+        {
+            _ = DatabaseRegistry.Open(layout.DatabasesFile);
+        }
+        catch (IOException unusable)
+        {
+            SettingsReport.Require(unusable.Message);
+        }
+
+        string there = layout.LogDirectory;
+        while (!Directory.Exists(there) && Path.GetDirectoryName(there) is { } above)
+        {
+            there = above;
+        }
+
+        if (!isInCluster && !options.AllowVolatileDirectory)
+        {
+            SettingsReport.Require(Os.Disk.WhyVolatile(there) is { } why
+                ? $"The log directory '{layout.LogDirectory}' {why}. Name a directory on a disk."
+                : null);
+            SettingsReport.Require(!options.IsContained && ContainerStorage.WhereVanishing(there) is { } where
+                ? VanishingLog.TextOfNode(layout.LogDirectory, where)
+                : null);
         }
     }
 

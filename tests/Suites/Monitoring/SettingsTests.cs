@@ -75,6 +75,25 @@ public sealed class SettingsTests : IDisposable
         Assert.False(File.Exists(address));
     }
 
+    [Theory]
+    [Trait("Category", "Long")]
+    [InlineData("""{ "Root": "/no/such/directory" }""", null, "Files:Root does not exist")]
+    [InlineData("""{ "Root": "/" }""", null, "is inside the root")]
+    [InlineData("{}", """{ "databases": [] }""", "databases.json")]
+    public async Task CheckConfigRejectsWhatTheStartWouldReject(string files, string? databases, string cause)
+    {
+        if (databases is not null)
+        {
+            await File.WriteAllTextAsync(
+                Path.Combine(Directory.CreateDirectory(Data).FullName, "databases.json"), databases);
+        }
+
+        (int code, string output) = await CheckAsync($"\"Files\": {files}");
+
+        Assert.Equal(2, code);
+        Assert.Contains(cause, output, StringComparison.Ordinal);
+    }
+
     public void Dispose() => _scratch.Delete(recursive: true);
 
     private async Task<(int Code, string Output)> CheckAsync(string settings)

@@ -28,6 +28,28 @@ public sealed class RegistryFileTests : IDisposable
         Assert.Empty(registry.Configured);
     }
 
+    [Theory]
+    [InlineData("""{ "databases": [], "ByHand": [] }""", "\"Databases\" is missing")]
+    [InlineData("""{ "Databases": [] }""", "\"ByHand\" is missing")]
+    [InlineData("""{ "Databases": [null], "ByHand": [] }""", "\"Name\" of database 1")]
+    [InlineData("""{ "Databases": [{ "Name": "a", "Kind": "mysql" }], "ByHand": [] }""", "\"Connection\" of 'a'")]
+    [InlineData("""{ "Databases": [], "ByHand": [{}] }""", "an entry in \"ByHand\"")]
+    public void AMistakeInAFileThatWasEditedByHandIsNamed(string text, string cause)
+    {
+        System.IO.File.WriteAllText(File, text);
+        string message = Assert.Throws<IOException>(() => DatabaseRegistry.Open(File)).Message;
+        Assert.All([File, cause], part => Assert.Contains(part, message, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void ADatabaseWithoutADriverHasTheManagers()
+    {
+        System.IO.File.WriteAllText(File, """
+            { "Databases": [ { "Name": "orders", "Kind": "postgresql", "Connection": "Host=/run" } ], "ByHand": [] }
+            """);
+        Assert.Equal(Orders, Assert.Single(DatabaseRegistry.Open(File).All));
+    }
+
     [Fact]
     [Needs(Prerequisites.Root)]
     public async Task AFileThatRootWritesStaysItsFoldersOwners()

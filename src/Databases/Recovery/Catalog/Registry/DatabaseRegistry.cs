@@ -45,8 +45,7 @@ internal sealed partial class DatabaseRegistry
             if (File.Exists(path))
             {
                 string text = NodeFiles.ReadText(path);
-                content = JsonSerializer.Deserialize(text, DatabaseRegistryForm.Default.Content)
-                    ?? throw new JsonException("it is empty");
+                content = Checked(JsonSerializer.Deserialize(text, DatabaseRegistryForm.Default.Content));
             }
         }
         catch (UnauthorizedAccessException e)
@@ -57,7 +56,7 @@ internal sealed partial class DatabaseRegistry
         {
             throw new IOException(
                 $"The list of this node's databases, {path}, cannot be read ({Printable.Clause(e.Message)}). Without "
-                + "it prepared branches cannot be finished: restore the file.", e);
+                + "it prepared branches cannot be finished: correct or restore the file.");
         }
 
         return new DatabaseRegistry(path, content) { DecisionsFile = Path.Combine(FolderOf(path), "decisions") };
@@ -174,6 +173,41 @@ internal sealed partial class DatabaseRegistry
         }
 
         File.Move(_path + ".new", _path, overwrite: true);
+    }
+
+    /// <summary>A file that was edited by hand may leave out a driver and its path, but nothing else.</summary>
+    private static Content Checked(Content? content)
+    {
+        Need(content?.Databases, "\"Databases\"");
+        Need(content!.ByHand, "\"ByHand\"");
+        foreach ((int index, DatabaseDefinition? one) in content.Databases.Index())
+        {
+            Need(one?.Name, $"the \"Name\" of database {index + 1}");
+            Need(one!.Kind, $"the \"Kind\" of '{one.Name}'");
+            Need(one.Connection, $"the \"Connection\" of '{one.Name}'");
+        }
+
+        foreach (ManualResolution? one in content.ByHand)
+        {
+            Need(one is { Database: { }, Name: { }, Action: { }, Branch: { }, Operator: { } } ? one : null,
+                "a field of an entry in \"ByHand\"");
+        }
+
+        return content.Databases.CountBy(one => one.Name).FirstOrDefault(one => one.Value > 1).Key is { } twice
+            ? throw new JsonException($"it has '{twice}' twice")
+            : content with
+            {
+                Databases =
+                    [.. content.Databases.Select(one => one with { Driver = one.Driver ?? "", Path = one.Path ?? "" })],
+            };
+
+        static void Need(object? value, string what)
+        {
+            if (value is null or "")
+            {
+                throw new JsonException($"{what} is missing; names are case-sensitive");
+            }
+        }
     }
 
     private static string FolderOf(string path) => Path.GetDirectoryName(Path.GetFullPath(path))!;
