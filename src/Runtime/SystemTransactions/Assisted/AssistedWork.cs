@@ -60,6 +60,10 @@ internal sealed class AssistedWork
         Databases = _owner.Together(_named);
     }
 
+    /// <summary>A driver's error does not name its database, so the health check asks each one.</summary>
+    public void NoteError(Exception error) =>
+        _named.ForEach(one => one.Sessions.HasFailedToPrepare |= one.Dialect.MayForbidPrepare(error));
+
     /// <summary>The first phase begins: the manager hears of the branches, unless a database will decide.</summary>
     /// <exception cref="CcrRefusedException">The action is rolled back already.</exception>
     public void Begin()

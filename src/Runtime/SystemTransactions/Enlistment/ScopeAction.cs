@@ -294,6 +294,7 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
                 .FirstOrDefault(static cause => cause is DbException || cause.Source == "Npgsql") is { } error)
         {
             watch.Note("", error);
+            Assisted?.NoteError(error);
         }
     }
 
