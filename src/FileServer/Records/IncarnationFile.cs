@@ -7,8 +7,8 @@ namespace Ccr.Resources.Files.Records;
 /// <param name="Root">The served directory at that start.</param>
 /// <param name="State">The state directory at that start. Null where an older version did not write it.</param>
 /// <param name="NeedsJournal">
-/// False after a stop that has left nothing to recover. While it is true, the number has a suffix. Releases without this
-/// format cannot read that, and refuse to start. They would misread its branches.
+/// False after a stop that has left nothing to recover. While it is true, the number has a suffix. Earlier releases
+/// cannot read that, and refuse to start. They would misread its branches.
 /// </param>
 internal sealed record IncarnationFile(long Number, string Root, string? State, bool NeedsJournal)
 {
