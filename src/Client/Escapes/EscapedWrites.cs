@@ -84,10 +84,16 @@ internal static class EscapedWrites
         if (AreWatched)
         {
             ThrowIfNotEntered(target);
-            if (Fence?.ForbidsWrite(target) == true)
-            {
-                throw Rejection(target);
-            }
+            CheckAttempt(target);
+        }
+    }
+
+    /// <summary>Rejects only what a task of a failed attempt does. It blocks while that attempt commits.</summary>
+    public static void CheckAttempt(string target)
+    {
+        if (AreWatched && Fence?.ForbidsWrite(target) == true)
+        {
+            throw Rejection(target);
         }
     }
 

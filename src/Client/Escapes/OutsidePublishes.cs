@@ -16,7 +16,7 @@ internal static class OutsidePublishes
         ShouldListenTo = static source => source.Name == Source,
         Sample = static (ref _) =>
         {
-            OutsideRequests.Note(static application =>
+            OutsideRequests.Note("RabbitMQ", static application =>
                 $"The application {application} has published a message with RabbitMQ's client, which a rollback "
                 + "cannot undo. Send it through the outbox, or from AfterCommit. If it may be repeated, publish it in "
                 + "a TransactionScope with Suppress.");

@@ -78,9 +78,12 @@ internal sealed class OutsideRequests : IObserver<DiagnosticListener>, IObserver
     }
 
     /// <summary>Records a request or a message in each transaction whose retry would repeat it.</summary>
+    /// <param name="target">Where it goes.</param>
     /// <param name="describe">Gets the name of the application.</param>
-    public static void Note(Func<string, string> describe)
+    /// <exception cref="TransactionAbortedException">Its attempt has failed, so a retry may already run.</exception>
+    public static void Note(string target, Func<string, string> describe)
     {
+        EscapedWrites.CheckAttempt(target);
         if (EscapedWrites.AreWatched && EscapedWrites.Unentered is { } unentered)
         {
             unentered.State.Effect.NoteRequest(describe(unentered.Context.Application));
@@ -135,7 +138,7 @@ internal sealed class OutsideRequests : IObserver<DiagnosticListener>, IObserver
         }
         else if (!KnownAddresses.IsRepeatable(address) && !AskingRequests.OnlyAsks(request.Method, address))
         {
-            Note(application => TextOf(application, request.Method, address));
+            Note(DestinationOf(address), application => TextOf(application, request.Method, address));
         }
     }
 

@@ -20,7 +20,8 @@ internal sealed partial class FileStore
             findings.Add(ProblemTable.JournalDamaged.Of(
                 _options.Name,
                 $"The journal of {_options.Name} was damaged, lost or put back from a copy, and has been replaced. "
-                + $"Check the disk, and the transactions with damage. Then remove '{damaged}'.",
+                + "A commit that was under way may have changed only some of its files. Check the disk, and the "
+                + $"transactions with damage or an unknown outcome. Then remove '{damaged}'.",
                 findings.Ccrctl("node kept")));
         }
     }

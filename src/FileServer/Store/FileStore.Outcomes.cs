@@ -26,7 +26,7 @@ internal sealed partial class FileStore
         image with { Entries = [.. result.Damages.Select(one => one.Entry)] });
 
     private Task<BranchAnswer> EndUnreadableAsync(StoreAction action, RedoImage head) => EndKeptAsync(
-        action, head, DoneOutcome.Hazard, $"The redo image of {head.Key} is damaged; its files were left as they are.");
+        action, head, DoneOutcome.Hazard, $"The redo image of {head.Key} is damaged; its files may be half changed.");
 
     private async Task<BranchAnswer> EndKeptAsync(
         StoreAction action, RedoImage image, DoneOutcome ended, string text, RedoImage? unapplied = null)

@@ -115,6 +115,37 @@ public sealed class MissingMemberTests(Servers servers, ITestOutputHelper output
         Assert.Contains("ServerSession.m_socket", printed);
     }
 
+    [Theory]
+    [InlineData("Npgsql", "MetricsReporter", "Reporters")]
+    [InlineData("MySqlConnector", "ConnectionPool", "s_allPools")]
+    public async Task A_driver_without_a_member_of_the_watchers_stops_the_start(string name, string type, string member)
+    {
+        Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
+        Rename(name, type, member);
+
+        string printed = await RunAsync(orders.Text, stock.Text, "sale");
+
+        await AssertEndedAsync(1, isThere: false, orders, stock);
+        Assert.Matches($"NotSupportedException: .*{name}, Version=.*{type}.{member}", printed);
+    }
+
+    [Theory]
+    [InlineData("Npgsql")]
+    [InlineData("db.query.text")]
+    [InlineData("db.namespace")]
+    public async Task A_driver_that_has_renamed_its_spans_or_a_tag_stops_the_start(string name)
+    {
+        Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
+        Change("Npgsql", module => module.GetType("Npgsql.NpgsqlActivitySource").Methods
+            .SelectMany(method => method.Body.Instructions).Where(one => name.Equals(one.Operand)).ToList()
+            .ForEach(one => one.Operand = "renamed"));
+
+        string printed = await RunAsync(orders.Text, stock.Text, "sale");
+
+        await AssertEndedAsync(1, isThere: false, orders, stock);
+        Assert.Contains("Ccr does not see the commands of Npgsql, Version=", printed);
+    }
+
     private static IEnumerable<IMemberDefinition> MembersOf(TypeDefinition type) =>
         [.. type.Events, .. type.Properties, .. type.Fields, .. type.Methods];
 

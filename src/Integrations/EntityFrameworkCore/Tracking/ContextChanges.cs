@@ -33,7 +33,7 @@ internal sealed class ContextChanges(ContextTracker context, IStateManager entri
     public bool IsSaving { get; set; }
 
     /// <summary>Called when the context joins the transaction, with the entry whose change is that first use.</summary>
-    public void Begin(InternalEntityEntry first) =>
+    public void Begin(InternalEntityEntry? first) =>
         Excuse(one => one != first && one.EntityState != EntityState.Unchanged);
 
     /// <param name="leavesChanges">True if the save has failed, or was SaveChanges(false).</param>

@@ -40,6 +40,12 @@ internal sealed class ContextTracker(IServiceProvider services) : LocalViewListe
         {
             JoinAttempt(Entries, tracking: null);
         }
+
+        // A query that returns only tracked entities changes no state.
+        if (Entries.Count > 0)
+        {
+            JoinUnit(changing: null, tracking: null);
+        }
     }
 
     /// <summary>Attaches entities again after a rollback, which is no change by the work.</summary>
@@ -143,14 +149,14 @@ internal sealed class ContextTracker(IServiceProvider services) : LocalViewListe
         }
     }
 
-    private ContextChanges? JoinUnit(InternalEntityEntry entry, InternalEntityEntry? tracking)
+    private ContextChanges? JoinUnit(InternalEntityEntry? changing, InternalEntityEntry? tracking)
     {
         if (UnitOfWork.Current is not { } unit)
         {
             return null;
         }
 
-        IStateManager entries = entry.StateManager;
+        IStateManager entries = changing?.StateManager ?? Entries;
         if (_last is null)
         {
             // The context drops these handlers at its disposal, and when it returns to its pool.
@@ -166,7 +172,7 @@ internal sealed class ContextTracker(IServiceProvider services) : LocalViewListe
             _last = unit.GetOrAdd(Lease, joining);
             if (_last == joining)
             {
-                joining.Begin(entry);
+                joining.Begin(changing);
                 if (unit.AfterRollback is { } transaction)
                 {
                     RejectOlderChanges(entries, tracking, transaction);

@@ -278,8 +278,9 @@ public sealed partial class CcrService
         {
             request.ForbidCommit(new Refusal(
                 RefusalCode.Resource,
-                $"A request to {Name} has written outside RunAsync, and was answered with {status}, so its work may be "
-                + "half done. To keep a write with such a status, put it in RunAsync."));
+                $"A request to {Name} has written outside RunAsync, or has tried to, and was answered with {status}, "
+                + "so its work may be half done. To keep a write with such a status, put it in RunAsync. Put one that "
+                + "may fail, as on a unique key, in RunInSavepointAsync."));
         }
     }
 

@@ -131,7 +131,8 @@ internal static class ErrorMessages
     public static string WithoutCcr(string database) =>
         $"The TransactionScope has several connections that enlisted by themselves, one of them to {database}. Nothing "
         + "would recover their commit after a crash, so nothing was committed. Open them through Ccr (UseCcr or "
-        + $"OpenAsync), or call Assist directly after creating the scope. {ForTests}";
+        + "OpenAsync), or call Assist directly after creating the scope. A connection that only reads can have "
+        + $"Enlist=false instead. {ForTests}";
 
     public static string OwnWrite(string who, string database) =>
         $"{who} has written to {database} on a driver's own connection, which is not part of the transaction. A "

@@ -192,6 +192,27 @@ public sealed class RepeatedEffectTests(World world, ITestOutputHelper output) :
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
+    [Fact]
+    public async Task Only_the_task_of_the_attempt_that_commits_sends_its_request()
+    {
+        await StartApiAsync();
+        TaskCompletionSource hasCommitted = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        List<Task> tasks = [];
+
+        await Ccr.RunAsync(_ => ThenConflictAsync(() => Task.Run(() => tasks.Add(SendLaterAsync()))));
+        hasCommitted.SetResult();
+
+        await Assert.ThrowsAsync<TransactionAbortedException>(() => tasks[0]);
+        await tasks[1];
+        Assert.Equal(1, _received);
+
+        async Task SendLaterAsync()
+        {
+            await hasCommitted.Task;
+            await SendAsync(HttpMethod.Post);
+        }
+    }
+
     private async Task SendsOnceAsync(CcrRuntime root, Func<Task> work)
     {
         (_attempts, _received) = (0, 0);

@@ -133,6 +133,10 @@ public sealed class TrackedChangeTests(Servers servers, ITestOutputHelper output
             () => ccr.RunAsync(_ => ThenWriteAsync(kept.Add(new Tag()))));
         Assert.Contains($"The {nameof(BasketContext)} has unsaved changes", error.Message);
         kept.ChangeTracker.Clear();
+        await kept.Baskets.LoadAsync();
+        await Assert.ThrowsAsync<TransactionAbortedException>(() => ccr.RunAsync(
+            async cancel => await ThenWriteAsync((await kept.Baskets.SingleAsync(cancel)).Version++)));
+        kept.ChangeTracker.Clear();
         await ccr.RunAsync(async cancel => await ThenWriteAsync(await Assert.ThrowsAsync<DbUpdateException>(
             () => kept.Add(new Tag { Id = 1 }).Context.SaveChangesAsync(cancel))));
         Assert.Equal(3, await kept.Set<Tag>().CountAsync());
