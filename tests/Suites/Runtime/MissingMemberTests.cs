@@ -16,7 +16,6 @@ public sealed class MissingMemberTests(Servers servers, ITestOutputHelper output
     [Theory]
     [InlineData("NpgsqlConnector", "_socket")]
     [InlineData("NpgsqlConnector", "Connection")]
-    [InlineData("VolatileResourceManager", "_connector")]
     public async Task Assisted_mode_is_rejected_if_a_timeout_could_not_stop_its_connections(string type, string member)
     {
         Db orders = await DatabaseAsync("orders"), stock = await DatabaseAsync("stock");
@@ -117,6 +116,7 @@ public sealed class MissingMemberTests(Servers servers, ITestOutputHelper output
 
     [Theory]
     [InlineData("Npgsql", "MetricsReporter", "Reporters")]
+    [InlineData("Npgsql", "VolatileResourceManager", "_connector")]
     [InlineData("MySqlConnector", "ConnectionPool", "s_allPools")]
     public async Task A_driver_without_a_member_of_the_watchers_stops_the_start(string name, string type, string member)
     {
