@@ -16,6 +16,9 @@ internal sealed record TreeNode(
     /// <summary>The names of all its Servers and databases at this manager.</summary>
     public IReadOnlyList<string> ServerNames { get; private init; } = [];
 
+    /// <summary>The link that carries the branch towards the root. Null if that branch has no association.</summary>
+    public LinkId? SuperiorLink { get; private init; }
+
     /// <summary>Reads a transaction's nodes from a lane. Call it on the lane's thread.</summary>
     public static TreeNode[] AllOf(Lane lane, AtomicActionId action) => [.. lane.Actions.Of(action).Select(Of)];
 
@@ -32,6 +35,7 @@ internal sealed record TreeNode(
             [.. action.Branches.Remotes.Where(one => !one.Settled).Select(one => (one.Node, one.Id))])
         {
             ServerNames = [.. action.Branches.Locals.Select(one => one.Server)],
+            SuperiorLink = action.Up?.Link,
         };
     }
 }

@@ -94,6 +94,8 @@ internal sealed class LinkTable(
         ? link.Connection!.SendFromLane(message, link.Peer?.Start is null ? 0 : log.Position)
         : Osi.SendToPartner(id, message);
 
+    public Link? Find(LinkId id) => _links.GetValueOrDefault(id.Value);
+
     /// <summary>A number that no link has had.</summary>
     public LinkId NextId() => new(Interlocked.Increment(ref _lastId));
 

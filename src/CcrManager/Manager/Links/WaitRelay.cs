@@ -31,14 +31,15 @@ internal sealed class WaitRelay(LinkTable links, SessionTable sessions)
             switch (directionAt(node))
             {
                 case Direction.Up when node.Superior is var (superior, branch):
-                    Send(superior, new WaitNews(action, branch, report));
+                    // A report on another link could arrive after the branch's confirmation of a rollback.
+                    Send(node.SuperiorLink is { } id ? links.Find(id) : To(superior), new(action, branch, report));
                     return;
                 case Direction.Up when node.Client is { } client:
                     Send(client, new WaitNotice(action, Branch: null, report));
                     return;
                 case Direction.Down:
                     node.Servers.ForEach(one => Send(one.Session, new WaitNotice(action, one.Branch, report)));
-                    node.Subordinates.ForEach(one => Send(one.Node, new WaitNews(action, one.Branch, report)));
+                    node.Subordinates.ForEach(one => Send(To(one.Node), new WaitNews(action, one.Branch, report)));
                     return;
             }
         }
@@ -52,9 +53,11 @@ internal sealed class WaitRelay(LinkTable links, SessionTable sessions)
         }
     }
 
-    private void Send(NodeName node, WaitNews news)
+    private Link? To(NodeName node) => links.To(node, ownOnly: false);
+
+    private static void Send(Link? link, WaitNews news)
     {
-        if (links.To(node, ownOnly: false) is { ReportsWaits: true, Connection: { } connection })
+        if (link is { ReportsWaits: true, Connection: { } connection })
         {
             connection.Send(news);
             connection.Flush();

@@ -48,6 +48,8 @@ internal abstract class NodeBranch : IAssociationUser, IDeadlineOwner
 
     private protected AtomicActionId Action => Coordinator.Action;
 
+    internal LinkId? Link => Association?.Peer.Link;
+
     /// <summary>What carries the branch now, or its recovery.</summary>
     private protected Association? Association
     {
