@@ -67,6 +67,10 @@ public static class NetworkRedirects
     [Replaces("SocketOwner", "WayFor")]
     public static Delegate? OwnerLookup(Socket listening) => null;
 
+    /// <summary>The probe needs a real SocketsHttpHandler, and no simulated request goes through one.</summary>
+    [Replaces("OutsideRequests", "SeesRequests")]
+    public static bool SeesRequests() => true;
+
     [Replaces(typeof(HttpMessageInvoker), ".ctor")]
     public static HttpMessageInvoker NewInvoker(HttpMessageHandler handler) =>
         new(handler is SocketsHttpHandler real ? new HttpSender(uri => uri.Port, real.ConnectTimeout) : handler);
