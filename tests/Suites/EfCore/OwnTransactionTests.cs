@@ -266,7 +266,7 @@ public sealed class OwnTransactionTests(Server server) : IAsyncLifetime
 
         await _shop.Ccr.RunAsync(async cancel =>
         {
-            tracking.Add(new Book());
+            tracking.Attach(new Book { Id = 1 });
             await using Library abandoned = new(Options(ofAbandoned));
             await using IDbContextTransaction own = await abandoned.Database.BeginTransactionAsync(cancel);
             abandoned.Add(new Book());

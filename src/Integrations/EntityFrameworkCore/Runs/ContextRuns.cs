@@ -57,7 +57,7 @@ internal sealed class ContextRuns(IServiceProvider context) : IConnectionContext
     private ImplicitTransaction? Held =>
         _latest?.Open is { HasWorked: true } open && RunMembers.IsWithoutFlow ? In(open.Run) : null;
 
-    private ContextTracker Tracker => field ??= context.GetRequiredService<ContextTracker>();
+    public ContextTracker Tracker => field ??= context.GetRequiredService<ContextTracker>();
 
     private ImplicitTransaction? Implicit => RunMembers.Current is { } run && IsManaged ? In(run) : Held;
 

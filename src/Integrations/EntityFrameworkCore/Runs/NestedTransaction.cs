@@ -11,6 +11,7 @@ namespace Ccr.EntityFrameworkCore.Runs;
 internal sealed class NestedTransaction(ContextRuns context, ImplicitTransaction outer, DbTransaction savepoint)
     : ContextTransaction(context)
 {
+    private readonly ContextTracker _tracker = context.Tracker;
     private bool _isOver, _isCommitted;
 
     public override Guid TransactionId => outer.TransactionId;
@@ -69,6 +70,11 @@ internal sealed class NestedTransaction(ContextRuns context, ImplicitTransaction
         }
 
         (_isOver, outer.Nested) = (true, null);
+        if (!_isCommitted)
+        {
+            _tracker.OnOwnRollback();
+        }
+
         try
         {
             await (blocks ? Done(savepoint.Dispose)() : savepoint.DisposeAsync().AsTask()).ConfigureAwait(false);

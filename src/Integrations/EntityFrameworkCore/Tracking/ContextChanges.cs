@@ -16,7 +16,7 @@ internal sealed class ContextChanges(ContextTracker context, IStateManager entri
     private readonly Lock _disposal = new();
     private Dictionary<Savepoint, ChangesSince>? _states;
 
-    /// <summary>The entities whose changes are from before the transaction, or have been through SaveChanges.</summary>
+    /// <summary>The entities whose changes are from before the transaction, have failed, or were given up.</summary>
     private HashSet<object>? _excused;
 
     /// <summary>
@@ -42,9 +42,11 @@ internal sealed class ContextChanges(ContextTracker context, IStateManager entri
         (IsSaving, _excused) = (false, null);
         if (leavesChanges)
         {
-            Excuse(one => UnsavedChanges.AreIn([one]));
+            ExcuseUnsaved();
         }
     }
+
+    public void ExcuseUnsaved() => Excuse(one => UnsavedChanges.AreIn([one]));
 
     /// <summary>Called before an entity changes its state, and so before EF Core links it to other entities.</summary>
     public void OnStateChanging(InternalEntityEntry? tracking)

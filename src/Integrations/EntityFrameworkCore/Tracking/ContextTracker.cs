@@ -48,6 +48,9 @@ internal sealed class ContextTracker(IServiceProvider services) : LocalViewListe
         }
     }
 
+    /// <summary>The program has rolled back the context's own transaction, and so has given up its changes.</summary>
+    public void OnOwnRollback() => _last?.ExcuseUnsaved();
+
     /// <summary>Attaches entities again after a rollback, which is no change by the work.</summary>
     public void Restore(Action attach)
     {
