@@ -8,9 +8,11 @@ programs=(src/Tools/Manager src/Tools/Location src/Tools/Files src/Tools/Node sr
 
 usage() {
   cat <<'TEXT'
-./ccr pack DIR [PART]...   makes these parts in DIR; without a PART: nuget deb linux-x64 linux-arm64 win-x64
+./ccr pack DIR [PART]...   makes these parts in DIR; without a PART, all but src/FOLDER and win-arm64
   nuget                    the libraries, their symbols, and the tools ccrctl, ccr-node and ccr-sidecar
   src/FOLDER               the NuGet package of this project alone
+  npm, wheel, gem,         the package that joins a program in Node.js, Python, Ruby, PHP or Java to its sidecar
+  composer, jar
   deb                      a Debian package with a node's three services and the sidecar, for this machine's processor
   linux-x64, linux-arm64   a tar of all programs, which need no .NET where they run
   win-x64, win-arm64       the same as a zip
@@ -107,11 +109,11 @@ debian() {
 case ${1:--} in -h | --help) usage && exit 0 ;; -*) usage >&2 && exit 2 ;; esac
 case $1 in /*) target=$1 ;; *) target=$PWD/$1 ;; esac
 shift
-[ $# -gt 0 ] || set -- nuget deb linux-x64 linux-arm64 win-x64
+[ $# -gt 0 ] || set -- nuget npm wheel gem composer jar deb linux-x64 linux-arm64 win-x64
 cd "$root"
 for part; do
   case $part in
-    nuget | linux-x64 | linux-arm64) ;;
+    nuget | npm | wheel | gem | composer | jar | linux-x64 | linux-arm64) ;;
     deb) need dpkg-deb dpkg ;;
     win-x64 | win-arm64) need zip zip ;;
     src/*) packable "$part" >/dev/null || fail "$part holds no project that makes a package." ;;
@@ -141,6 +143,7 @@ for part; do
       packable "${part/#nuget/src}" | build pack "-p:PackageOutputPath=$made" "-p:CcrPrecompiler=$compiler" \
         "-p:DeterministicTimestamp=$SOURCE_DATE_EPOCH"
       ;;
+    npm | wheel | gem | composer | jar) "eng/pack/$part.sh" "$made" "$version" >&2 9>&- ;;
     deb) debian ;;
     *) archive "$part" ;;
   esac
