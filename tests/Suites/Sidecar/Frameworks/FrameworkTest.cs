@@ -3,9 +3,7 @@ using static System.Net.HttpStatusCode;
 
 namespace Ccr.Sidecar.Tests.Frameworks;
 
-/// <summary>
-/// What each file of samples/languages/frameworks does. Each framework has the same application, in apps.
-/// </summary>
+/// <summary>What each package of src/Packages does. Each framework has the same application, in apps.</summary>
 /// <remarks>
 /// The path "work" does the steps of its parameter "do". "run" does them in a transaction of its own, between the
 /// ordinary rows ID-before and ID-after. "stream" does them after the handler's start, and middleware answers "early".

@@ -16,10 +16,13 @@ public sealed class StageDefinition : ICollectionFixture<Stage>;
 
 /// <summary>
 /// A caller, an application with "orders" and "stock", and the service billing with "accounts", each with a sidecar.
-/// The frameworks take the application's place in turn.
+/// The frameworks take the application's place in turn. A real application has <see cref="Database"/> instead.
 /// </summary>
 public sealed class Stage : IAsyncLifetime
 {
+    /// <summary>A database on the second server, which is empty when an application is prepared.</summary>
+    public const string Database = "application";
+
     /// <summary>The first fails at every second call. The second writes its transaction's isolation level.</summary>
     private const string Functions = """
         CREATE SEQUENCE calls;
@@ -36,6 +39,8 @@ public sealed class Stage : IAsyncLifetime
     private ClientFolder? _folder;
     private TestProcess? _program;
     private string? _name;
+    private string[] _start = [];
+    private string _earlierLog = "";
 
     public Servers Servers { get; } = new();
 
@@ -49,7 +54,8 @@ public sealed class Stage : IAsyncLifetime
     /// <summary>The requests that have reached another host: each path with the header ccr-transaction.</summary>
     public ConcurrentQueue<(string Id, string? Header)> Elsewhere { get; } = [];
 
-    public string Log => _program!.Error;
+    /// <summary>The application's standard error, of all its starts.</summary>
+    public string Log => _earlierLog + _program?.Error;
 
     public ClientFolder Folder => _folder!;
 
@@ -57,6 +63,7 @@ public sealed class Stage : IAsyncLifetime
     {
         await Servers.InitializeAsync();
         await Servers.First.ExecuteAsync(Functions, "orders");
+        await Servers.Second.ExecuteAsync($"CREATE DATABASE {Database}");
         _billing.MapPost("/charges/{id}", ChargeAsync);
         _billing.MapPost("/careless", () => "It has neither used nor returned its token.");
         _billing.MapGet("/away/{id}", (string id) => Results.Redirect($"{_elsewhere.Urls.First()}/billing/away/{id}"));
@@ -66,8 +73,8 @@ public sealed class Stage : IAsyncLifetime
         _billingSidecar = await SidecarProcess.StartAsync(
             "billing", Servers.Setting("accounts"), "Ccr:ServeAs=billing", $"Sidecar:Program={_billing.Urls.First()}");
         Sidecar = await SidecarProcess.StartAsync(
-            "app", Servers.Setting("orders"), Servers.Setting("stock"), $"Ccr:Services:billing={_billingSidecar.Url}",
-            "Ccr:ServeAs=app", $"Sidecar:Program=http://127.0.0.1:{Port}");
+            "app", Servers.Setting("orders"), Servers.Setting("stock"), Servers.Setting(Database),
+            $"Ccr:Services:billing={_billingSidecar.Url}", "Ccr:ServeAs=app", $"Sidecar:Program=http://127.0.0.1:{Port}");
         Caller = await SidecarProcess.StartAsync(
             "shop", Servers.Setting("accounts"), $"Ccr:Services:app={Sidecar.Url}");
     }
@@ -80,11 +87,38 @@ public sealed class Stage : IAsyncLifetime
             return;
         }
 
-        StopProgram();
-        _folder = new("samples/languages/frameworks", "tests/Suites/Sidecar/Frameworks/apps");
-        _program = (await UnprivilegedAsync(await prepare(_folder))).Start();
-        await Until.TrueAsync(ListensAsync, () => $"{name} listens.\n{Log}", 4 * Wait.Limit);
+        RemoveProgram();
+        await Servers.Second.ExecuteAsync("DROP SCHEMA public CASCADE; CREATE SCHEMA public", Database);
+        string[] sources = ["samples/languages/frameworks", "tests/Suites/Sidecar/Frameworks/apps"];
+        _folder = new([.. sources.Where(source => Directory.Exists(Path.Combine(ThisBuild.RepositoryRoot, source)))]);
+        _start = await prepare(_folder);
+        await StartProgramAsync();
         _name = name;
+    }
+
+    /// <summary>Kills the application, if it runs, and starts it again in the same folder.</summary>
+    /// <param name="withCcr">
+    /// False leaves out CCR_SOCKET and CCR_CALLS, and gives the port of the second server as PGPORT.
+    /// </param>
+    public async Task StartProgramAsync(bool withCcr = true)
+    {
+        KillProgram();
+        TestCommand command = await UnprivilegedAsync(_start);
+        if (!withCcr)
+        {
+            (command.Environment["CCR_SOCKET"], command.Environment["CCR_CALLS"]) = (null, null);
+            command.Environment["PGPORT"] = $"{Servers.Second.Port}";
+        }
+
+        _program = command.Start();
+        await Until.TrueAsync(ListensAsync, () => $"the application listens.\n{Log}", 4 * Wait.Limit);
+    }
+
+    /// <summary>Sends SIGKILL to the application and its children.</summary>
+    public void KillProgram()
+    {
+        _program?.Dispose();
+        (_earlierLog, _program) = (Log, null);
     }
 
     /// <summary>A command of the application. Under root, nobody runs it, and gets the folder and the socket.</summary>
@@ -104,16 +138,17 @@ public sealed class Stage : IAsyncLifetime
         return command;
     }
 
-    /// <summary>The application ends too, because its pool has only dead connections.</summary>
+    /// <summary>The application starts again too, because its pool has only dead connections.</summary>
     public async Task RestartSidecarAsync()
     {
-        StopProgram();
+        KillProgram();
         await Sidecar.StartAgainAsync();
+        await StartProgramAsync();
     }
 
     public async ValueTask DisposeAsync()
     {
-        StopProgram();
+        RemoveProgram();
         IAsyncDisposable?[] parts = [Caller, Sidecar, _billingSidecar, _billing, _elsewhere];
         foreach (IAsyncDisposable? part in parts)
         {
@@ -151,10 +186,10 @@ public sealed class Stage : IAsyncLifetime
         return await Record.ExceptionAsync(() => probe.ConnectAsync(IPAddress.Loopback, Port)) is null;
     }
 
-    private void StopProgram()
+    private void RemoveProgram()
     {
-        _program?.Dispose();
+        KillProgram();
         _folder?.Dispose();
-        (_program, _folder, _name) = (null, null, null);
+        (_earlierLog, _folder, _name) = ("", null, null);
     }
 }
