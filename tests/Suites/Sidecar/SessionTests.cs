@@ -25,8 +25,6 @@ public sealed class SessionTests(Servers servers) : SidecarTest(servers)
     }
 
     [Theory]
-    [InlineData("COMMIT AND CHAIN", false)]
-    [InlineData("COMMIT AND CHAIN", true)]
     [InlineData("PREPARE TRANSACTION 'x'", true)]
     [InlineData("SELECT 1; /* /* */ */ END", false)]
     [InlineData("BEGIN ISOLATION LEVEL SERIALIZABLE", false)]
@@ -42,7 +40,6 @@ public sealed class SessionTests(Servers servers) : SidecarTest(servers)
 
     [Theory]
     [InlineData("neither committed nor rolled back", "BEGIN")]
-    [InlineData("division by zero", "SELECT 1/0", "SELECT 1")]
     [InlineData("COMMIT after an error", "BEGIN", "SELECT 1/0", "COMMIT")]
     [InlineData("client encoding SJIS", "SET client_encoding = 'SJIS'")]
     public async Task Unfinished_work_does_not_commit(string cause, params string[] statements)
@@ -87,16 +84,17 @@ public sealed class SessionTests(Servers servers) : SidecarTest(servers)
     }
 
     [Theory]
-    [InlineData("ledger", "C:COPY 1 Z:I", "committed")]
-    [InlineData("pg_tables", "E:42809 Z:I", "failed")] // the server fails after it has asked for the data
-    public async Task Copy_works_in_the_extended_protocol(string table, string response, string state)
+    [InlineData("ledger", "C:COPY 1 Z:I", 1)]
+    [InlineData("pg_tables", "E:42809 Z:I", 0)] // the server fails after it has asked for the data
+    public async Task Copy_works_in_the_extended_protocol(string table, string response, int rows)
     {
         using RawDriver driver = await RawDriver.OpenAsync(_transaction, "orders");
 
         Assert.Equal("1 2 n G", await driver.SendAsync([.. Extended($"COPY {table} FROM STDIN"), .. Sync], until: 'G'));
         Assert.Equal(response, await driver.SendAsync([.. Message('d', $"{Id}\n"), .. Message('c'), .. Sync]));
 
-        Assert.Equal(state, (await _transaction.SendAsync("commit")).State);
+        Assert.Equal("committed", (await _transaction.SendAsync("commit")).State);
+        Assert.Equal(rows, (await IdsAsync("orders", Id)).Length);
     }
 
     [Fact]
@@ -193,7 +191,7 @@ public sealed class SessionTests(Servers servers) : SidecarTest(servers)
         await Assert.ThrowsAsync<PostgresException>(
             () => _transaction.ExecuteAsync("orders", $"SELECT '{token}'::int"));
 
-        Assert.Contains("\"TOKEN\"", await AssertFailsAsync(), StringComparison.Ordinal);
+        Assert.Contains("\"TOKEN\"", (await _transaction.SendAsync("rollback")).Error, StringComparison.Ordinal);
         Assert.DoesNotContain(token, Shop.Log, StringComparison.Ordinal);
     }
 

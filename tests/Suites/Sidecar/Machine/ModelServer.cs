@@ -21,6 +21,8 @@ internal sealed class ModelServer(bool isInBlock)
 
     public List<byte> Output { get; } = [];
 
+    public int Savepoints => _savepoints.Count;
+
     public bool HasEndedBlock { get; private set; }
 
     public bool IsIdle => _input.Count + _held.Count + Output.Count == 0 && !_skips && !_isCopying && !_isUnsynced;
@@ -84,7 +86,7 @@ internal sealed class ModelServer(bool isInBlock)
         }
     }
 
-    private static bool IsExit(string sql) => sql == "COMMIT" || sql.StartsWith("ROLLBACK", StringComparison.Ordinal);
+    private static bool IsExit(string sql) => sql.Split(' ')[0] is "COMMIT" or "ROLLBACK";
 
     private void ContinueQuery()
     {
@@ -107,6 +109,10 @@ internal sealed class ModelServer(bool isInBlock)
             case ["FAIL"]:
             case var _ when _hasFailed && !IsExit(sql):
                 Fail(_hasFailed ? "25P02" : "22012");
+                return;
+            case ["COMMIT" or "ROLLBACK", "AND", "CHAIN"] when !_isInBlock:
+            case ["DO", ..]:
+                Fail("25P01");
                 return;
             case ["COPY"]:
                 _isCopying = true;
@@ -135,9 +141,10 @@ internal sealed class ModelServer(bool isInBlock)
                 Undo(_savepoints.Peek());
                 break;
             case ["COMMIT" or "ROLLBACK" or "PREPARE", ..]:
-                tag = _hasFailed ? "ROLLBACK" : sql;
+                tag = _hasFailed ? "ROLLBACK" : sql.Split(' ')[0];
                 Undo(tag == "ROLLBACK" ? _committed : Rows.Count);
-                (_isInBlock, HasEndedBlock, _committed) = (false, true, Rows.Count);
+                (_isInBlock, HasEndedBlock, _committed) =
+                    (sql.EndsWith("CHAIN", StringComparison.Ordinal), true, Rows.Count);
                 break;
         }
 
@@ -185,6 +192,7 @@ internal sealed class ModelServer(bool isInBlock)
     {
         Send('E', $"SERROR\0C{code}\0Mfailed\0\0");
         Flush();
+        Undo(_isInBlock ? Rows.Count : _committed);
         (_hasFailed, _skips) = (_isInBlock, _query is null);
         _query?.Clear();
     }

@@ -6,7 +6,7 @@ namespace Ccr.Sidecar.Tests;
 public sealed class SeededSessionTests
 {
     private static readonly string[] Endings =
-        ["COMMIT AND CHAIN", "INSERT 0; COMMIT", "PREPARE TRANSACTION 'x'", "/* /* */ */ END; END", "BEGIN; INSERT 0"];
+        ["INSERT 0; COMMIT", "PREPARE TRANSACTION 'x'", "/* /* */ */ END; END", "BEGIN; INSERT 0"];
 
     [Fact]
     public void A_driver_sees_the_same_as_from_a_server_of_its_own() => ForSeeds(random =>
@@ -21,7 +21,7 @@ public sealed class SeededSessionTests
         Assert.Equal(Take(own.Output).Select(Short), run.Responses);
         Assert.Equal(own.Rows, branch.Rows);
         Assert.True(run.Machine is { IsIdle: true, Violation: null, HasFailed: false, IsInOwnTransaction: false });
-        Assert.False(branch.HasEndedBlock);
+        Assert.Equal((false, 0), (branch.HasEndedBlock, branch.Savepoints));
     });
 
     [Fact]
@@ -43,6 +43,7 @@ public sealed class SeededSessionTests
             if (run.Machine is { IsBroken: false, Violation: null, HasFailed: false, IsInOwnTransaction: false })
             {
                 committable++;
+                Assert.Equal(0, server.Savepoints);
                 Assert.Equal(RowsTold(run.Responses), server.Rows);
                 ModelServer own = new(isInBlock: false);
                 own.Receive(run.Arrived);
@@ -68,6 +69,22 @@ public sealed class SeededSessionTests
         Assert.Equal(["C:INSERT last", "Z:I"], second.Responses);
         Assert.Empty(server.Names);
     });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_statement_outside_BEGIN_takes_one_round_trip(bool isParsed)
+    {
+        (SessionMachine machine, ModelServer server) = (MachineRun.NewMachine(), new(isInBlock: true));
+        machine.ToProgram.Take();
+
+        machine.FromProgram(isParsed ? [.. Extended("INSERT 1"), .. Sync] : Query("INSERT 1"));
+        server.Receive(machine.ToServer.Take().Span);
+        machine.FromServer([.. server.Output]);
+
+        Assert.Equal(["C:INSERT 1", "Z:I"], Take([.. machine.ToProgram.Take().Span]).Select(Short).TakeLast(2));
+        Assert.True(machine.IsIdle && server.Savepoints == 0);
+    }
 
     [Theory]
     [InlineData('Z', "I")]
@@ -100,33 +117,36 @@ public sealed class SeededSessionTests
 
     private static List<string> RowsTold(List<string> responses)
     {
-        (List<string> rows, int? begun) = ([], null);
+        (List<string> rows, int kept, bool isInBlock) = ([], 0, false);
         foreach (string[] tag in responses.Select(one => one.Split(' ', StringSplitOptions.RemoveEmptyEntries)))
         {
             rows = tag is ["C:INSERT", .. string[] added] ? [.. rows, .. added]
-                : tag is ["C:ROLLBACK"] ? rows[..(begun ?? rows.Count)]
+                : tag is ["C:ROLLBACK"] || (tag is [['E', ':', ..]] && !isInBlock) ? rows[..kept]
                 : rows;
-            begun = tag is ["C:BEGIN"] ? begun ?? rows.Count : tag is ["C:COMMIT" or "C:ROLLBACK"] ? null : begun;
+            kept = tag is ["C:COMMIT" or "Z:I"] ? rows.Count : kept;
+            isInBlock = tag is ["C:BEGIN" or "Z:T" or "Z:E"]
+                || (isInBlock && tag is not ["C:COMMIT" or "C:ROLLBACK" or "Z:I"]);
         }
 
         return rows;
     }
 
-    /// <summary>A tame script fails only in its own transactions, and ends each. A wild one does anything.</summary>
+    /// <summary>A tame script ends each of its own transactions. A wild one does anything.</summary>
     private static byte[] Script(Random random, bool isWild)
     {
         List<byte> script = [];
         int row = 0;
         for (int parts = random.Next(1, 6); parts > 0; parts--)
         {
-            bool isOwn = random.Next(2) == 0, fails = (isOwn || isWild) && random.Next(3) == 0;
-            script.AddRange(isOwn ? [.. Sync, .. Statement("BEGIN")] : []);
+            bool isOwn = random.Next(2) == 0, fails = random.Next(3) == 0;
+            script.AddRange(isOwn ? Statement("BEGIN") : []);
             for (int statements = random.Next(4); statements > 0; statements--)
             {
                 script.AddRange(random.Next(isWild ? 8 : 6) switch
                 {
                     0 => Statement($"SELECT {(random.Next(20) == 0 ? 150_000 : 10)}"),
                     1 => Copy($"{++row}{new string(' ', random.Next(20) == 0 ? 150_000 : 0)}"),
+                    2 => Statement($"{(random.Next(2) == 0 ? "COMMIT" : "ROLLBACK")} AND CHAIN"),
                     6 => Statement(random.GetItems<string>(["BEGIN", "COMMIT", "ROLLBACK", "FAIL"], 1)[0]),
                     7 => Statement(Endings[random.Next(Endings.Length)]),
                     _ => Statement($"INSERT {++row}"),
@@ -135,7 +155,7 @@ public sealed class SeededSessionTests
 
             script.AddRange(!fails ? [] : random.Next(3) == 0 ? Copy("bad") : Statement("FAIL"));
             script.AddRange(fails ? [.. Statement($"INSERT {++row}"), .. Sync] : []);
-            script.AddRange(!isOwn ? [] : Statement(fails || random.Next(2) == 0 ? "ROLLBACK" : "COMMIT"));
+            script.AddRange(!isOwn ? Sync : Statement(fails || random.Next(2) == 0 ? "ROLLBACK" : "COMMIT"));
         }
 
         return [.. script, .. Sync];

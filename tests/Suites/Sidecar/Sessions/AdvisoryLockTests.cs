@@ -74,7 +74,7 @@ public sealed class AdvisoryLockTests(Servers servers) : SidecarTest(servers)
     {
         using ProgramTransaction transaction = await ProgramTransaction.BeginAsync(Shop);
         using RawDriver driver = await RawDriver.OpenAsync(transaction, "orders");
-        await driver.SendAsync([.. Extended(Lock), .. Extended("SELECT 1/0"), .. Sync]);
+        await driver.SendAsync([.. Extended("BEGIN"), .. Extended(Lock), .. Extended("SELECT 1/0"), .. Sync]);
         Assert.Equal("E:25P02", await driver.ValueAsync(Unlock));
 
         Assert.Equal("failed", (await transaction.SendAsync("rollback")).State);

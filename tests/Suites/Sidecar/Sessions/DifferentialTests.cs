@@ -102,13 +102,9 @@ public sealed class DifferentialTests(Servers servers) : SidecarTest(servers)
     private async Task ExchangeAsync(int at, Pair pair, byte[] messages)
     {
         List<(char Type, string Body)> expected = await pair.Plain.ExchangeAsync(messages);
-        bool isLeftOut = pair.Script.IsJoined && expected[^1].Body == "I" && expected.Exists(one => one.Type == 'E');
-        _sent.AppendLine($"{at} {(isLeftOut ? "(left out) " : "")}" + string.Join(
+        _sent.AppendLine($"{at} " + string.Join(
             ' ', Take([.. messages]).Select(one => $"{one.Type}[{one.Body.Replace('\0', ' ').Trim()}]")));
-        if (!isLeftOut) // an error outside BEGIN would fail the transaction
-        {
-            pair.Compare(expected, await pair.Lent.ExchangeAsync(messages));
-        }
+        pair.Compare(expected, await pair.Lent.ExchangeAsync(messages));
     }
 
     /// <summary>In half of the sessions, the last write is cut at any byte.</summary>

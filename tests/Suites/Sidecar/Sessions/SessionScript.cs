@@ -36,17 +36,24 @@ internal sealed class SessionScript(Random random, int connection, string id, bo
         return Single($"SET ccr_transaction = '{token}'");
     }
 
-    /// <summary>One exchange. Outside BEGIN it has either no effect or no error.</summary>
+    /// <summary>One exchange.</summary>
     public byte[] Next(char status)
     {
         (bool hadUnnamed, _hasUnnamed) = (_hasUnnamed, false);
         string name = Pick("s1", "s2");
-        switch (random.Next(status == 'E' ? 4 : 24))
+        switch (random.Next(status == 'E' ? 4 : 27))
         {
             case 0 or 1 when status == 'E':
-                return Single(Pick("ROLLBACK", "ROLLBACK TO a", "ROLLBACK TO b"));
+                return Single(Pick("ROLLBACK", "ROLLBACK AND CHAIN", "ROLLBACK TO a", "ROLLBACK TO b"));
             case 0 or 4:
                 return Single(status == 'I' ? "BEGIN" : Pick("COMMIT", "COMMIT", "ROLLBACK"));
+            case 19:
+                return Single(Pick("COMMIT AND CHAIN", "ROLLBACK AND CHAIN"));
+            case 20:
+                return Query($"{Certain()}; {Certain()}; SELECT 1/0");
+            case 21:
+                string last = Pick("SELECT 1/0", "nonsense", "BEGIN", "COMMIT", "ROLLBACK");
+                return [.. Extended(Certain()), .. Extended(Certain()), .. Extended(last), .. Sync];
             case 1 or 5 when status != 'I':
                 return Single($"{Pick("SAVEPOINT", "SAVEPOINT", "RELEASE", "ROLLBACK TO")} {Pick("a", "b")}");
             case 1 or 5:

@@ -138,17 +138,6 @@ public sealed class SharedSessionTests(Servers servers) : SidecarTest(servers)
         Assert.Contains(cause, (await transaction.SendAsync("commit")).Error, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task A_rollback_that_would_undo_statements_before_BEGIN_is_refused()
-    {
-        using ProgramTransaction transaction = await ProgramTransaction.BeginAsync(Shop);
-        using RawDriver driver = await RawDriver.OpenAsync(transaction, "orders");
-        await driver.SendAsync([.. Extended(Insert), .. Extended("BEGIN"), .. Sync]);
-
-        Assert.StartsWith("E:2D000", await driver.QueryAsync("ROLLBACK"), StringComparison.Ordinal);
-        Assert.Equal("failed", (await transaction.SendAsync("commit")).State);
-    }
-
     [Theory]
     [InlineData("SELECT 1", "failed")]
     [InlineData("SHOW TimeZone", "open")]

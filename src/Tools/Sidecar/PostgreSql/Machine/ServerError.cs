@@ -10,6 +10,9 @@ internal sealed record ServerError(string Severity, string Code, string Message)
 
     public bool EndsSession => Severity is "FATAL" or "PANIC";
 
+    /// <summary>A serialization failure or a deadlock, which only a new attempt of the transaction can solve.</summary>
+    public bool IsConflict => Code is "40001" or "40P01";
+
     /// <summary>Reads the fields of a message, which may be cut short.</summary>
     public static ServerError Of(ReadOnlySpan<byte> body)
     {

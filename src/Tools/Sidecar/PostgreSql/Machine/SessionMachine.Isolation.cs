@@ -12,8 +12,6 @@ internal sealed partial class SessionMachine
     private static readonly SqlStatement ReadOnlySession = SqlStatement.Reject(
         SqlStatement.EndsTransaction, "A whole connection cannot be read-only in a transaction. Use BEGIN READ ONLY.");
 
-    private bool _isOwnReadOnly;
-
     /// <summary>The level that the connection's settings ask for.</summary>
     private IsolationLevel DefaultLevel =>
         SettingReader.LevelOf(_settings.Values.GetValueOrDefault("default_transaction_isolation"));
@@ -25,7 +23,7 @@ internal sealed partial class SessionMachine
             : RejectionOf(DefaultLevel);
 
     private SqlStatement? RejectionOf(IsolationLevel asked) =>
-        _session.Level.Satisfies(asked) || !(_session.HasBegun || _savepoints.Count > 1 || !_settings.Locals.IsEmpty)
+        _session.Level.Satisfies(asked) || !(_session.HasBegun || _own.IsNested || !_settings.Locals.IsEmpty)
             ? null
             : SqlStatement.Reject(
                 SqlStatement.EndsTransaction,
@@ -41,11 +39,11 @@ internal sealed partial class SessionMachine
 
         if (!_session.Level.Satisfies(asked))
         {
-            string[] own = !IsInOwnTransaction ? [] : _isOwnReadOnly ? [Save, ReadOnly] : [Save];
+            string[] own = _own.IsOpen ? Opening : [];
             yield return Ask([.. _session.BeginAgain(asked), .. ApplySettings(), .. own]);
-            if (IsInOwnTransaction)
+            if (_own.IsOpen)
             {
-                _savepoints[0] = (null, _settings);
+                _own.AtBegin = _settings;
             }
         }
     }

@@ -53,7 +53,7 @@ internal sealed partial class SessionMachine
         _isMovedByLogin = last._isMovedByLogin;
         (ToProgram, ToServer, _statements) = (last.ToProgram, last.ToServer, last._statements);
         (_parameters, _told, _startup) = (last._parameters, last._told, last._startup);
-        _settings = last.IsInOwnTransaction ? last._savepoints[0].Settings : last._settings.Committed();
+        _settings = last.IsInOwnTransaction ? last._own.AtBegin : last._settings.Committed();
         (_session, _phase, _isGreeted, HasTurn) = (_start.Session, Phase.Open, true, IsHome);
         if (last.IsHome)
         {
@@ -188,7 +188,7 @@ internal sealed partial class SessionMachine
     {
         if (MustEndImplicitTransaction)
         {
-            yield return new(EndImplicitTransaction());
+            yield return new(CommitOwn());
         }
     }
 

@@ -1,4 +1,5 @@
-using Ccr.Databases.Branches.Sharing;
+using Ccr.Databases.Engines.PostgreSql;
+using Ccr.Sidecar.PostgreSql.Machine;
 
 namespace Ccr.Sidecar;
 
@@ -11,17 +12,57 @@ internal sealed partial class SessionMachine
     private const string Save = $"SAVEPOINT {OwnName}", Release = $"RELEASE {OwnName}";
     private const string Undo = $"ROLLBACK TO {OwnName}", ReadOnly = "SET TRANSACTION READ ONLY";
 
-    /// <summary>The driver's BEGIN and then its savepoints, each with the settings at that time.</summary>
-    private readonly List<(string? Name, OwnSettings<string> Settings)> _savepoints = [];
-
-    /// <summary>A server would count the statements before BEGIN in the same pipeline to that transaction.</summary>
-    private bool _hasWorkBeforeBegin;
+    private readonly Savepoints _own = new();
 
     /// <summary>True between the driver's own BEGIN and its end.</summary>
-    public bool IsInOwnTransaction => _savepoints.Count > 0;
+    public bool IsInOwnTransaction => _own.IsExplicit;
 
-    private bool MustEndImplicitTransaction => HasTurn && !IsHome && !IsInOwnTransaction && !HasFailed
+    private bool MustEndImplicitTransaction => _own.IsImplicit && !HasFailed
         && (!_settings.Locals.IsEmpty || _portals.Count > (_portals.ContainsKey("") ? 1 : 0));
+
+    /// <summary>The server ends READ ONLY with the savepoint.</summary>
+    private string[] Opening => _own.IsReadOnly ? [Save, ReadOnly] : [Save];
+
+    /// <summary>Sets a savepoint ahead of a message outside BEGIN, without waiting for the response.</summary>
+    private void BeginImplicit()
+    {
+        if (!IsHome && !_own.IsOpen && !HasFailed)
+        {
+            _own.Open(_settings);
+            Post(Sender.Own, Opening);
+        }
+    }
+
+    /// <summary>Sends RELEASE behind the program's last message. The next one waits, as it may need an undo.</summary>
+    private void ReleaseImplicit(Sender sender)
+    {
+        Post(sender, [Release]);
+        (_own.IsReleased, _holds) = (true, true);
+    }
+
+    /// <summary>Ends an implicit transaction that is over. The program does not wait for these statements.</summary>
+    private void SettleImplicit()
+    {
+        if (!_own.IsImplicit || AwaitsServer || (!IsClosed && (_skips || _exchange.HasBound))
+            || (HasFailed && !_isSynced))
+        {
+            return;
+        }
+
+        if (HasFailed && _own.CanUndo == true)
+        {
+            (_settings, HasFailed) = (_own.AtBegin, false);
+            _portals.Clear();
+            Ask(Sender.Sidecar, _session.HasLocks ? [Undo, Release, LockSql.Keep] : [Undo, Release]);
+        }
+        else if (!HasFailed && !_own.IsReleased)
+        {
+            Ask(Sender.Sidecar, [Release]);
+        }
+
+        _own.Clear();
+        _holds = false;
+    }
 
     private IEnumerable<Step> RunOwn(SqlStatement statement)
     {
@@ -30,35 +71,26 @@ internal sealed partial class SessionMachine
             // PostgreSQL rolls back, and many drivers do not say so. The rest of the work must not commit without it.
             Violation ??= "The program has sent COMMIT after an error in its own transaction. To go on without that "
                 + "work, send ROLLBACK.";
-            statement = new(SqlKind.Rollback, "ROLLBACK");
-        }
-
-        if (statement.Kind == SqlKind.Rollback && (IsInOwnTransaction ? _hasWorkBeforeBegin : _exchange.HasExecuted))
-        {
-            yield return Reject(
-                SqlStatement.EndsTransaction, "ROLLBACK cannot undo the statements that a pipeline has before BEGIN.");
+            statement = statement with { Kind = SqlKind.Rollback, Text = "ROLLBACK" };
         }
 
         yield return new(RaiseLevel(statement.Level));
-        _isOwnReadOnly = statement.IsReadOnly || (_isOwnReadOnly && IsInOwnTransaction);
-
-        // The server ends READ ONLY with the savepoint.
         switch (statement.Kind, IsInOwnTransaction)
         {
             case (SqlKind.Begin, false):
-                yield return statement.IsReadOnly ? Ask(Save, ReadOnly) : Ask(Save);
-                _savepoints.Add((null, _settings));
-                _hasWorkBeforeBegin = _exchange.HasExecuted;
+                yield return new(BeginOwn(statement.IsReadOnly));
                 break;
             case (SqlKind.Begin or SqlKind.SetTransaction, true):
                 Warn(statement.Kind == SqlKind.Begin, "25001", "The driver's own transaction has already begun.");
+                _own.IsReadOnly |= statement.IsReadOnly;
                 yield return statement.IsReadOnly ? Ask(ReadOnly) : Ask();
                 break;
-            case (SqlKind.Commit, true):
-                yield return new(CommitOwn());
+            case (SqlKind.Commit or SqlKind.Rollback, false) when statement.Chains:
+                yield return Raise("25P01", $"{statement.Text} AND CHAIN can only be used in transaction blocks");
                 break;
-            case (SqlKind.Rollback, true):
-                yield return new(RollBackOwn());
+            case (SqlKind.Commit or SqlKind.Rollback, _) when _own.IsOpen:
+                Warn(!IsInOwnTransaction, "25P01", "There is no transaction in progress.");
+                yield return new(EndOwn(statement));
                 break;
             case (SqlKind.DiscardAll, _):
                 yield return IsInOwnTransaction ? Ask(statement.Text) : new(Discard()); // the server rejects the first
@@ -75,6 +107,37 @@ internal sealed partial class SessionMachine
         ToProgram.Add(Backend.CommandComplete, statement.Text + "\0");
     }
 
+    /// <summary>As on a server, the statements that a pipeline has before BEGIN belong to its transaction.</summary>
+    private IEnumerable<Step> BeginOwn(bool isReadOnly)
+    {
+        yield return Ask([.. _own.IsOpen ? [] : (string[])[Save], .. isReadOnly ? [ReadOnly] : (string[])[]]);
+        if (!_own.IsOpen)
+        {
+            _own.Open(_settings);
+        }
+
+        (_own.IsExplicit, _own.IsReadOnly) = (true, isReadOnly);
+    }
+
+    private IEnumerable<Step> EndOwn(SqlStatement statement)
+    {
+        bool isReadOnly = _own.IsReadOnly;
+        yield return new(statement.Kind == SqlKind.Commit ? CommitOwn() : RollBackOwn());
+        (_exchange.HasExecuted, HasGoneOn) = (false, HasGoneOn || statement.Kind == SqlKind.Commit);
+        if (statement.Chains)
+        {
+            yield return new(BeginOwn(isReadOnly));
+        }
+    }
+
+    /// <summary>Lets the server fail the statement, so that the error has its usual consequences.</summary>
+    private Step Raise(string code, string why)
+    {
+        BeginImplicit();
+        _session.HasSnapshot = true;
+        return Ask($"DO $$BEGIN RAISE SQLSTATE '{code}' USING MESSAGE = {SettingSql.Literal(why)}; END$$");
+    }
+
     private void Warn(bool applies, string code, string text)
     {
         if (applies)
@@ -86,27 +149,23 @@ internal sealed partial class SessionMachine
     /// <summary>CLOSE ALL also ends the cursors that a function has opened.</summary>
     private IEnumerable<Step> CommitOwn()
     {
-        string[] close = _session is { HasSnapshot: true, HeldCursors.Count: 0 } ? ["CLOSE ALL"] : [];
+        string[] close = IsInOwnTransaction && _session is { HasSnapshot: true, HeldCursors.Count: 0 }
+            ? ["CLOSE ALL"]
+            : [];
+        _own.IsExplicit = false; // a COMMIT that fails ends the transaction too
         ClosePortals();
         yield return Ask([.. close, .. UndoLocalSettings(), Release]);
-        _savepoints.Clear();
-        (_settings, _exchange.HasExecuted, HasGoneOn) = (_settings.Committed(), false, true);
+        _own.Clear();
+        _settings = _settings.Committed();
     }
 
     private IEnumerable<Step> RollBackOwn()
     {
         yield return Ask(Undo, Release);
-        (_settings, _exchange.HasExecuted) = (_savepoints[0].Settings, false);
-        _savepoints.Clear();
+        _settings = _own.AtBegin;
+        _own.Clear();
         _portals.Clear();
         yield return _session.HasLocks ? KeepLocks() : default;
-    }
-
-    private IEnumerable<Step> EndImplicitTransaction()
-    {
-        ClosePortals();
-        yield return Ask(UndoLocalSettings());
-        _settings = _settings.Committed();
     }
 
     private void ClosePortals()
@@ -124,20 +183,6 @@ internal sealed partial class SessionMachine
         statement.Kind is SqlKind.Savepoint or SqlKind.Release or SqlKind.RollbackTo && !IsInOwnTransaction
             ? SqlStatement.Reject("25P01", "A savepoint can only be used after the driver's own BEGIN.")
             : null;
-
-    private void NoteSavepoint(SqlKind kind, string name)
-    {
-        if (kind == SqlKind.Savepoint)
-        {
-            _savepoints.Add((name, _settings));
-        }
-        else if (_savepoints.FindLastIndex(one => one.Name == name) is > 0 and int index)
-        {
-            _settings = kind == SqlKind.RollbackTo ? _savepoints[index].Settings : _settings;
-            index += kind == SqlKind.RollbackTo ? 1 : 0;
-            _savepoints.RemoveRange(index, _savepoints.Count - index);
-        }
-    }
 
     /// <summary>Outside its own transaction, a driver must see the status of autocommit.</summary>
     private void AddReady()

@@ -184,8 +184,7 @@ internal sealed partial class SessionMachine
             case var _ when !HasTurn && !NeedsNoSession(type, message):
                 return AskForTurn();
             case Frontend.FunctionCall:
-                (_exchange, _session.HasSnapshot) = (default, true);
-                return Pass(new(type, Sender.Program));
+                return CallFunction();
         }
 
         ReadOnlySpan<byte> body = message[MessageBuffer.HeaderBytes..], rest = body;
@@ -198,7 +197,7 @@ internal sealed partial class SessionMachine
 
         return (type, first) switch
         {
-            (Frontend.Query, _) when rest.IsEmpty => IsHome ? QueryAtHome(first) : Query(first),
+            (Frontend.Query, _) when rest.IsEmpty => IsHome ? QueryAtHome(first) : Query(first, message),
             (Frontend.Parse, { Length: <= SidecarLimits.ShortMessageBytes }) => Parse(first, second, body),
             (Frontend.Bind, _) => Bind(first, second, rest),
             (Frontend.Execute, _) => Execute(first, message),
@@ -206,6 +205,25 @@ internal sealed partial class SessionMachine
             (Frontend.Describe or Frontend.Close, [Frontend.Portal, .. string name]) => OfPortal(type, name),
             _ => Malformed(),
         };
+    }
+
+    /// <summary>After an error in the savepoint, the server would skip the call without a Sync before it.</summary>
+    private Verdict CallFunction()
+    {
+        if (!IsHome && !IsInOwnTransaction)
+        {
+            if (MustWait())
+            {
+                return Verdict.Wait;
+            }
+
+            BeginImplicit();
+            Ask();
+            _holds = true;
+        }
+
+        (_exchange, _session.HasSnapshot) = (default, true);
+        return Pass(new(Frontend.FunctionCall, Sender.Program));
     }
 
     private bool NeedsNoSession(char type, ReadOnlySpan<byte> message) =>
@@ -247,13 +265,20 @@ internal sealed partial class SessionMachine
             return Verdict.Wait;
         }
 
+        bool releases = _own.IsImplicit && !_skips;
         (_skips, _exchange) = (false, default);
         if (endsTransaction)
         {
-            Run(EndImplicitTransaction(), EndWithReady);
+            Run(CommitOwn(), EndWithReady);
         }
         else if (AwaitsServer || !_isSynced)
         {
+            if (releases)
+            {
+                ReleaseImplicit(Sender.Own);
+            }
+
+            _holds |= _own.IsImplicit;
             return Pass(new(Frontend.Sync, Sender.Program));
         }
         else

@@ -79,6 +79,17 @@ internal sealed partial class SessionMachine
         return default;
     }
 
+    /// <summary>Sends statements of the sidecar in the program's exchange, which then brings their responses.</summary>
+    private void Post(Sender sender, IEnumerable<string> statements)
+    {
+        foreach (string sql in statements)
+        {
+            AddStatement(sql, new(Frontend.Execute, sender));
+        }
+
+        CloseOwn(sender);
+    }
+
     /// <summary>The statement before may have failed, and left its names behind.</summary>
     private void AddStatement(string sql, Request execute)
     {
@@ -126,7 +137,7 @@ internal sealed partial class SessionMachine
 
         if (MustEndImplicitTransaction)
         {
-            yield return new(EndImplicitTransaction());
+            yield return new(CommitOwn());
         }
     }
 
@@ -150,8 +161,13 @@ internal sealed partial class SessionMachine
             yield break;
         }
 
-        ProvideNamed(statement);
-        yield return Ask();
+        if (NameOfPrepared(statement) is not null)
+        {
+            BeginImplicit();
+            ProvideNamed(statement);
+            yield return Ask();
+        }
+
         statement = MeaningOf(statement);
         SqlEffects effects = EffectsOf(statement);
         if ((statement.IsForServer ? RejectionOfSavepoint(statement) ?? RejectionOf(effects) : SqlStatement.Ending)
@@ -169,6 +185,7 @@ internal sealed partial class SessionMachine
             ToProgram.AddReport("WARNING", "25P01", "SET LOCAL can only be used in transaction blocks");
         }
 
+        BeginImplicit();
         send();
         yield return default;
         NoteNames(statement, isAlone);
@@ -192,7 +209,7 @@ internal sealed partial class SessionMachine
         switch (statement.Kind, statement.Name)
         {
             case (SqlKind.Savepoint or SqlKind.Release or SqlKind.RollbackTo, string name):
-                NoteSavepoint(statement.Kind, name);
+                _settings = _own.Note(statement.Kind, name, _settings);
                 break;
             case (SqlKind.Prepare or SqlKind.Deallocate, _):
                 NotePrepared(statement);

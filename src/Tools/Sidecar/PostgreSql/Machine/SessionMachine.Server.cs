@@ -136,6 +136,13 @@ internal sealed partial class SessionMachine
         bool isConsequence = error.Code == ServerError.InFailedTransaction;
         Error = isConsequence ? Error ?? error : error;
         (_isCopying, _hasScriptFailed, HasGoneOn, HasFailed) = (false, true, false, true);
+
+        // A conflict needs a new attempt, and an error after the work's end is one that the program has not handled.
+        if (_own.IsImplicit)
+        {
+            _own.CanUndo ??= !(isConsequence || error.IsConflict || IsClosed || request.Sender == Sender.Sidecar);
+        }
+
         if (error.EndsSession || request.Type == NoRequest || _session.ForeignResponses > 0)
         {
             IsFinished = true;
@@ -167,7 +174,7 @@ internal sealed partial class SessionMachine
         }
         else if (!isConsequence && _isGreeted)
         {
-            Refuse(error.Code, $"The connection's settings could not be restored: {error.Message}");
+            Refuse(error.Code, $"The connection's state could not be restored: {error.Message}");
         }
 
         return request.Sender != Sender.Sidecar;

@@ -61,7 +61,7 @@ internal sealed partial class SessionMachine
         return IsBlocked(statement) || (needsQuiet && MustWait());
     }
 
-    private Verdict Query(string sql)
+    private Verdict Query(string sql, ReadOnlySpan<byte> message)
     {
         SqlStatement statement = Classify(sql);
         if (IsWithoutSession(statement))
@@ -69,8 +69,10 @@ internal sealed partial class SessionMachine
             return QueryWithoutSession(statement);
         }
 
-        bool passes = statement.IsPlain && !MustEndImplicitTransaction;
-        if (IsHeldBack(statement, needsQuiet: !passes))
+        // Nothing may follow a COPY before its data, so a script releases its savepoint.
+        bool passes = statement.IsPlain && !MustEndImplicitTransaction
+            && (IsInOwnTransaction || statement.Kind != SqlKind.Copy);
+        if (IsHeldBack(statement, needsQuiet: !passes || _own.IsImplicit))
         {
             return Verdict.Wait;
         }
@@ -81,11 +83,27 @@ internal sealed partial class SessionMachine
         {
             _exchange = default;
             _session.Note(statement);
-            return Pass(new(Frontend.Query, Sender.Program, Name: "") { IsWork = statement.IsWork });
+            return PassQuery(statement, message);
         }
 
         _statements.Set("", null);
         Run(RunQuery(sql, statement), EndWithReady);
+        return Verdict.Drop;
+    }
+
+    private Verdict PassQuery(SqlStatement statement, ReadOnlySpan<byte> message)
+    {
+        Request request = new(Frontend.Query, Sender.Program, Name: "") { IsWork = statement.IsWork };
+        BeginImplicit();
+        if (!_own.IsImplicit)
+        {
+            return Pass(request);
+        }
+
+        Expect(request with { Sender = Sender.Part });
+        ToServer.Write(message);
+        ReleaseImplicit(Sender.Sidecar);
+        Send(new(Frontend.Sync, Sender.Program));
         return Verdict.Drop;
     }
 
@@ -127,6 +145,7 @@ internal sealed partial class SessionMachine
             return Verdict.Drop;
         }
 
+        BeginImplicit();
         if (name != "")
         {
             Provide(name, needsDefinition: false); // the server rejects a name that is taken
@@ -166,6 +185,7 @@ internal sealed partial class SessionMachine
             return Verdict.Drop;
         }
 
+        BeginImplicit();
         ProvideExecuted(statement);
         Provide(name, needsDefinition: true);
         _session.Note(statement);
@@ -197,6 +217,7 @@ internal sealed partial class SessionMachine
             return Verdict.Drop;
         }
 
+        BeginImplicit();
         ProvideNamed(statement);
         Expect(new(Frontend.Execute, Sender.Program)
         {
@@ -221,6 +242,7 @@ internal sealed partial class SessionMachine
         {
             if (type == Frontend.Describe)
             {
+                BeginImplicit();
                 ProvideExecuted(_statements[name]?.Meaning);
                 Provide(name, needsDefinition: true);
             }
@@ -264,6 +286,10 @@ internal sealed partial class SessionMachine
         if (type == Frontend.Close)
         {
             ForgetCursor(name);
+        }
+        else if (passes)
+        {
+            BeginImplicit();
         }
 
         if (passes)

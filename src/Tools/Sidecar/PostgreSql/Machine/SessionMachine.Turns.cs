@@ -46,7 +46,7 @@ internal sealed partial class SessionMachine
     /// <summary>Returns true if it has given its turn up.</summary>
     public bool TryEndTurn()
     {
-        bool ends = HasTurn && IsIdle && !IsInScript && !IsInOwnTransaction && !_exchange.HasBound;
+        bool ends = HasTurn && IsIdle && !IsInScript && !_own.IsOpen && !_exchange.HasBound;
         HasTurn &= !ends;
         return ends;
     }

@@ -7,6 +7,7 @@ namespace Ccr.Sidecar;
 /// a buffer for each. Messages pass unchanged and in pieces, with these exceptions:
 /// <list type="bullet">
 /// <item>The driver's own transaction is a savepoint, and its BEGIN, COMMIT and ROLLBACK are never sent.</item>
+/// <item>Outside BEGIN each exchange has a savepoint too, so that an error undoes only that exchange.</item>
 /// <item>Other SQL that would end the branch is not sent either, and fails the transaction.</item>
 /// <item>Connections share the session in turns. Statements of the sidecar give each one its own state.</item>
 /// <item>After <see cref="Close"/> the session is made idle, and each further statement gets an error.</item>
@@ -119,7 +120,7 @@ internal sealed partial class SessionMachine
 
     /// <summary>True while a statement of the program is under way.</summary>
     public bool IsRunning => (IsInScript && _isGreeted) || _requests.Any(static one =>
-        one is { Sender: Sender.Program, Type: Frontend.Query or Frontend.Execute or Frontend.FunctionCall });
+        one is { IsOfProgram: true, Type: Frontend.Query or Frontend.Execute or Frontend.FunctionCall });
 
     /// <summary>The work has ended. The transaction fails if the program has sent more than has been run.</summary>
     /// <param name="unread">All bytes of the program that the machine has not taken.</param>
@@ -231,6 +232,8 @@ internal sealed partial class SessionMachine
         {
             return;
         }
+
+        SettleImplicit();
 
         // The server would ignore a Sync during a COPY, so that Sync waits for the last response. A driver may prepare
         // a statement with only a Flush, and must not keep its turn for that.

@@ -55,8 +55,8 @@ internal sealed record SqlStatement(SqlKind Kind, string Text = "")
 
     public static readonly SqlStatement Ending = Reject(
         EndsTransaction,
-        "This SQL would end the transaction, and was not sent. Send BEGIN, COMMIT and ROLLBACK each alone, without AND "
-        + "CHAIN, and leave PREPARE TRANSACTION to Ccr.");
+        "This SQL would end the transaction, and was not sent. Send BEGIN, COMMIT and ROLLBACK each alone, and leave "
+        + "PREPARE TRANSACTION to Ccr.");
 
     /// <summary>The SQLSTATE of a rejection.</summary>
     public string Code { get; init; } = "";
@@ -66,6 +66,9 @@ internal sealed record SqlStatement(SqlKind Kind, string Text = "")
 
     /// <summary>The statement asks for READ ONLY.</summary>
     public bool IsReadOnly { get; init; }
+
+    /// <summary>The COMMIT or the ROLLBACK has AND CHAIN.</summary>
+    public bool Chains { get; init; }
 
     /// <summary>The isolation level that the statement asks for.</summary>
     public IsolationLevel Level { get; init; } = IsolationLevel.ReadCommitted;

@@ -19,9 +19,8 @@ internal static class TransactionSql
             : words.Take("ROLLBACK") || words.Take("ABORT") ? new(SqlKind.Rollback, "ROLLBACK")
             : SqlStatement.Ending;
         words.Take("WORK", "TRANSACTION");
-        return (!words.Take("AND") || (words.Take("NO") && words.Take("CHAIN"))) && words.IsAtEnd
-            ? end
-            : SqlStatement.Ending;
+        bool hasAnd = words.Take("AND"), chains = hasAnd && !words.Take("NO");
+        return (!hasAnd || words.Take("CHAIN")) && words.IsAtEnd ? end with { Chains = chains } : SqlStatement.Ending;
     }
 
     public static SqlStatement ReadModes(SqlCursor words, SqlStatement statement)
