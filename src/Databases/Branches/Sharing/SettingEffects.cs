@@ -18,6 +18,9 @@ internal sealed class SettingEffects
     /// </summary>
     public HashSet<string> Locals => field ??= [];
 
+    /// <summary>The settings for which is_local is computed. <see cref="Add"/> leaves them out.</summary>
+    public HashSet<string> MaybeLocals => field ??= [];
+
     /// <summary>The custom settings that are read.</summary>
     public HashSet<string> Reads { get; } = [];
 

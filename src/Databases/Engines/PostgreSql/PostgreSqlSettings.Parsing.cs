@@ -11,6 +11,14 @@ internal sealed partial class PostgreSqlSettings
     private const string Repeat = "SELECT pg_catalog.set_config(@ccr_0, @ccr_1, false)";
     private const int SettingNameMax = 128;
 
+    /// <summary>The settings that a DO statement changes itself, or null.</summary>
+    public static SettingEffects? EffectsOfBlock(SqlCursor statement)
+    {
+        SettingEffects? effects = null;
+        FindInBody([.. SqlScript.CodeOf(statement)], parameters: null, ref effects);
+        return effects;
+    }
+
     /// <inheritdoc/>
     protected override void FindChanges(SqlScript sql, DbParameterCollection? parameters, ref SettingEffects? effects)
     {
@@ -148,6 +156,11 @@ internal sealed partial class PostgreSqlSettings
         else if (name != "characteristics")
         {
             effects.Names.Add(name);
+        }
+
+        if (change.IsLocal is null)
+        {
+            effects.MaybeLocals.Add(name);
         }
 
         if (change.IsLocal == true)

@@ -14,7 +14,7 @@ internal sealed partial class PostgreSqlSettings : SettingsSql
     /// A body in BEGIN ATOMIC or RETURN has no source text. The setters are the routines that may change a setting,
     /// take an advisory lock or notify, and their callers.
     /// </summary>
-    private const string Catalog = """
+    public const string Catalog = """
         WITH RECURSIVE routines (name, code) AS (
             SELECT lower(proname), lower(CASE prosrc WHEN '' THEN pg_catalog.pg_get_functiondef(oid) ELSE prosrc END)
             FROM pg_catalog.pg_proc WHERE oid >= 16384 AND probin IS NULL),
@@ -154,11 +154,11 @@ internal sealed partial class PostgreSqlSettings : SettingsSql
         }
     }
 
-    /// <inheritdoc/>
-    protected override async Task<SettingsCatalog> ReadCatalogAsync(SettingsSession session)
+    /// <param name="values">The values of all rows of <see cref="Catalog"/>.</param>
+    public SettingsCatalog CatalogOf(IEnumerable<object?> values)
     {
-        ILookup<string, (string Name, string Code)> rows = (await session.QueryAsync(Catalog).ConfigureAwait(false))
-            .Chunk(3).ToLookup(row => $"{row[0]}", row => ($"{row[1]}", $"{row[2]}"));
+        ILookup<string, (string Name, string Code)> rows =
+            values.Chunk(3).ToLookup(row => $"{row[0]}", row => ($"{row[1]}", $"{row[2]}"));
         ILookup<bool, string> hasDot =
             rows["word"].Select(row => row.Name).ToLookup(text => text.Contains('.', StringComparison.Ordinal));
 
@@ -174,4 +174,8 @@ internal sealed partial class PostgreSqlSettings : SettingsSql
             HasDeferrableTriggers = rows.Contains("deferrable"),
         };
     }
+
+    /// <inheritdoc/>
+    protected override async Task<SettingsCatalog> ReadCatalogAsync(SettingsSession session) =>
+        CatalogOf(await session.QueryAsync(Catalog).ConfigureAwait(false));
 }
