@@ -85,7 +85,8 @@ install_debian() {
 # install_conda PROGRAM conda:PACKAGE. Root's tests run servers as nobody, who may have no access to the checkout. So
 # root installs a server under /var/cache, and the checkout gets a link.
 install_conda() {
-  local package=${2#conda:} prefix
+  local package=${2#conda:} prefix packages
+  IFS=, read -ra packages <<<"$package"
   prefix=$(conda_file "$@")
   [ ! -e "$prefix" ] || return 0 # it came with another program of its package
   prefix=${prefix%/bin/*}
@@ -95,7 +96,7 @@ install_conda() {
     prefix=$(readlink "$prefix")
   fi
   echo "installing from conda-forge: $package" >&2
-  (umask 022 && micromamba create -y -q -p "$prefix" -c conda-forge "$package") >"$log" 2>&1 </dev/null ||
+  (umask 022 && micromamba create -y -q -p "$prefix" -c conda-forge "${packages[@]}") >"$log" 2>&1 </dev/null ||
     echo "$package was not installed: $(tail -n 1 "$log")" >&2
 }
 
