@@ -21,6 +21,7 @@ internal sealed class Attempt(CancellationToken stopped, Func<bool>? isLate = nu
         "No open transaction has this token. After a transaction, leave it or close the connection.";
 
     private const string RolledBack = "The transaction was rolled back while the program worked.";
+    private const string GivenUp = "This work belongs to a request or a run that has failed, and was rolled back.";
     private const string TokenPrefix = Ccr.Http.LostTransaction.TokenPrefix;
     private const int TokenDigits = 32;
 
@@ -28,19 +29,24 @@ internal sealed class Attempt(CancellationToken stopped, Func<bool>? isLate = nu
     private readonly TransactionContext? _context = TransactionContext.Locate().Join();
     private readonly CancellationTokenSource _closing = new();
     private readonly TaskCompletionSource _unused = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _ending = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _quiet = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _lock = new();
     private HashSet<string>? _requests;
     private Exception? _failure, _unfinished;
-    private int _users;
-    private bool _isClosed;
+    private int _users, _resting;
+    private bool _isClosed, _isGivenUp;
     private bool? _hasTimedOut;
 
     public string Token { get; } = TokenPrefix + RandomNumberGenerator.GetHexString(TokenDigits, lowercase: true);
 
     public bool IsUsed { get; private set; }
 
-    /// <summary>Null for a caller's attempt.</summary>
-    public RequestOutcome? Outcome { get; set; }
+    /// <summary>Completes when it is known whether the work has committed.</summary>
+    public Task<ControlReply>? Outcome { get; init; }
+
+    /// <summary>Completes when the program has responded or answered. Idle connections then rest.</summary>
+    public Task Ending => _ending.Task;
 
     /// <summary>Why the work cannot commit, or null.</summary>
     public Exception? Obstacle => _failure ?? _unfinished;
@@ -55,7 +61,7 @@ internal sealed class Attempt(CancellationToken stopped, Func<bool>? isLate = nu
     public bool HasTimedOut => stopped.IsCancellationRequested && (_hasTimedOut ??= isLate?.Invoke() == true);
 
     /// <summary>The error for a statement or a call that comes after <see cref="Closing"/>.</summary>
-    public string WhyClosed => !stopped.IsCancellationRequested ? NotOpen
+    public string WhyClosed => !stopped.IsCancellationRequested ? _isGivenUp ? GivenUp : NotOpen
         : HasTimedOut ? TimedOut
         : _context is TransactionContext.Root root ? $"{RolledBack} {root.Action.RolledBackBecause?.Text}".TrimEnd()
         : RolledBackAtCaller;
@@ -92,10 +98,23 @@ internal sealed class Attempt(CancellationToken stopped, Func<bool>? isLate = nu
     /// <exception cref="InvalidOperationException">The work has ended.</exception>
     public async Task UseAsync(Func<Task> use)
     {
+        if (!await TryUseAsync(use))
+        {
+            throw new InvalidOperationException(WhyClosed);
+        }
+    }
+
+    /// <summary>Runs code in the transaction. Returns false instead if the work has ended.</summary>
+    public async Task<bool> TryUseAsync(Func<Task> use)
+    {
         lock (_lock)
         {
-            _users += _isClosed ? throw new InvalidOperationException(WhyClosed) : 1;
-            IsUsed = true;
+            if (_isClosed)
+            {
+                return false;
+            }
+
+            (_users, IsUsed) = (_users + 1, true);
         }
 
         try
@@ -103,12 +122,15 @@ internal sealed class Attempt(CancellationToken stopped, Func<bool>? isLate = nu
             ThrowUnlessComplete();
             ExecutionContext.Restore(_transaction); // it lasts until this method returns
             await use();
+            return true;
         }
         finally
         {
             lock (_lock)
             {
-                if (--_users == 0 && _isClosed)
+                _users--;
+                CloseIfQuiet();
+                if (_users == 0 && _isClosed)
                 {
                     _unused.SetResult();
                 }
@@ -116,7 +138,27 @@ internal sealed class Attempt(CancellationToken stopped, Func<bool>? isLate = nu
         }
     }
 
-    /// <summary>Records a call. Returns false if an identical one was sent before.</summary>
+    /// <summary>After <see cref="Ending"/>, a connection is idle and outside BEGIN, and has no input.</summary>
+    public void Rest()
+    {
+        lock (_lock)
+        {
+            _resting++;
+            CloseIfQuiet();
+        }
+    }
+
+    /// <summary>Ends a rest. Returns false if the work has ended meanwhile, so that further input is late.</summary>
+    public bool TryWake()
+    {
+        lock (_lock)
+        {
+            _resting--;
+            return !_isClosed;
+        }
+    }
+
+    /// <summary>Records a call. Returns false if an identical one has no response yet.</summary>
     public bool TryAddRequest(string fingerprint)
     {
         lock (_lock)
@@ -125,7 +167,7 @@ internal sealed class Attempt(CancellationToken stopped, Func<bool>? isLate = nu
         }
     }
 
-    /// <summary>The service has undone a call, so it may be sent again.</summary>
+    /// <summary>A call has its response, so it may be sent again.</summary>
     public void RemoveRequest(string fingerprint)
     {
         lock (_lock)
@@ -134,12 +176,29 @@ internal sealed class Attempt(CancellationToken stopped, Func<bool>? isLate = nu
         }
     }
 
-    /// <summary>Stops the connections and calls, and waits for them.</summary>
-    public Task CloseAsync()
+    /// <summary>Waits for a limited time until no call runs, and all connections rest.</summary>
+    public async Task FinishAsync()
     {
         lock (_lock)
         {
-            _isClosed = true;
+            _ending.SetResult();
+            CloseIfQuiet();
+        }
+
+        if (_failure is null)
+        {
+            await _quiet.Task.WaitAsync(SidecarLimits.BegunWork, stopped)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>Stops the connections and calls, and waits for them.</summary>
+    /// <param name="isGivenUp">The work is going to be rolled back.</param>
+    public Task CloseAsync(bool isGivenUp)
+    {
+        lock (_lock)
+        {
+            (_isClosed, _isGivenUp) = (true, isGivenUp);
             if (_users == 0)
             {
                 return Task.CompletedTask;
@@ -147,10 +206,20 @@ internal sealed class Attempt(CancellationToken stopped, Func<bool>? isLate = nu
         }
 
         _closing.Cancel();
+        _ending.TrySetResult();
         return _unused.Task;
     }
 
     public void Dispose() => _closing.Dispose();
+
+    private void CloseIfQuiet()
+    {
+        if (_ending.Task.IsCompleted && _resting == _users)
+        {
+            _isClosed = true;
+            _quiet.TrySetResult();
+        }
+    }
 
     private static void Throw(Exception? error)
     {

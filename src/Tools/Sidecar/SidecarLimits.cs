@@ -12,6 +12,9 @@ internal static class SidecarLimits
     /// <summary>The drivers' connections with an ordinary user. They leave the others to tokens and cancels.</summary>
     public const int PooledConnections = 900;
 
+    /// <summary>The tokens whose outcomes are remembered after the end of their work.</summary>
+    public const int EndedTokens = 20_000;
+
     public const int LineBytes = 4_096;
 
     /// <summary>A driver's message with SQL, which is scanned whole. Parameters and rows have no limit.</summary>
@@ -46,6 +49,12 @@ internal static class SidecarLimits
 
     /// <summary>The wait for another connection of the transaction that is idle.</summary>
     public static readonly TimeSpan Turn = TimeSpan.FromSeconds(5);
+
+    /// <summary>The wait at a response or a commit for statements, calls and BEGINs that have not ended.</summary>
+    public static readonly TimeSpan BegunWork = TimeSpan.FromSeconds(5);
+
+    /// <summary>How long a token's outcome is remembered after the end of its work.</summary>
+    public static readonly TimeSpan EndedToken = TimeSpan.FromMinutes(15);
 
     /// <summary>The wait for a statement that still runs when the work ends.</summary>
     public static readonly TimeSpan LastStatement = TimeSpan.FromMilliseconds(500);

@@ -84,17 +84,15 @@ internal sealed class ControlSocket(CcrRuntime ccr, OpenAttempts attempts, Contr
 
     private async Task<ControlReply> WatchAsync(string token, Stream stream, CancellationToken stop)
     {
-        Task<ControlReply> outcome;
-        try
+        if (attempts.OutcomeOf(token) is not { } outcome)
         {
-            outcome = (attempts.Find(token)?.Outcome ?? throw new InvalidOperationException(
-                "No running request has this token. Send watch before the response ends.")).WatchAsync();
+            return new(ControlReply.Unknown) { Error = "No running or recent request has this token." };
         }
-        catch (InvalidOperationException e)
+
+        // A handler that is told this can give its work up.
+        if (outcome.IsCompleted && await outcome is { State: not ControlReply.Committed } known)
         {
-            return attempts.WhyEnded(token) is { } why
-                ? new(ControlReply.Failed) { Error = why }
-                : new(ControlReply.Unknown) { Error = e.Message };
+            return known;
         }
 
         await stream.WriteAsync(new ControlReply(ControlReply.Watching).ToLine(), stop);

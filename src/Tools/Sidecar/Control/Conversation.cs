@@ -21,6 +21,7 @@ internal sealed class Conversation(
     private long _began = Stopwatch.GetTimestamp();
     private AtomicAction? _action;
     private Attempt? _attempt;
+    private TaskCompletionSource<ControlReply>? _outcome;
     private bool _mayRetry = true, _isCommitting, _isOver;
 
     /// <summary>The program has given up after the timeout. A service's error can come before the rollback.</summary>
@@ -50,7 +51,9 @@ internal sealed class Conversation(
         }
 
         ControlReply reply = run.IsCompleted ? await run : Abandon(stop.IsCancellationRequested);
-        return reply with { Id = _action?.Id.ToString() };
+        reply = reply with { Id = _action?.Id.ToString() };
+        _outcome?.TrySetResult(EndedAttempts.Shorten(reply));
+        return reply;
     }
 
     private static TimeSpan LimitOf(TimeSpan timeout) =>
@@ -105,6 +108,7 @@ internal sealed class Conversation(
             // Attempts that could not even open share one timeout, because the program hears nothing of them.
             _began = _attempt is null ? _began : Stopwatch.GetTimestamp();
             (_isCommitting, _attempt) = (false, null);
+            _outcome?.TrySetResult(new(ControlReply.Failed) { Error = "The work runs again with another token." });
             return true;
         }
     }
@@ -118,12 +122,14 @@ internal sealed class Conversation(
         }
 
         long began = _began;
+        _outcome = new(TaskCreationOptions.RunContinuationsAsynchronously);
         (Attempt attempt, bool commits) = await attempts.RunAsync(
             async attempt =>
             {
                 await OpenAsync(attempt, cancellation);
                 return await CommitsAsync(cancellation);
             },
+            _outcome.Task,
             cancellation,
             isLate: () => Stopwatch.GetElapsedTime(began) >= _timeout);
         _wasLate = !commits && Stopwatch.GetElapsedTime(began) >= _timeout;

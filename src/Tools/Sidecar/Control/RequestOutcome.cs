@@ -2,7 +2,7 @@ using Ccr.Client;
 
 namespace Ccr.Sidecar;
 
-/// <summary>The real outcome of one request to the service, for its program's after-commit hooks.</summary>
+/// <summary>The real outcome of one request to the service, for its program's hooks and late work.</summary>
 internal sealed class RequestOutcome(CcrRuntime ccr, BranchContext branch)
 {
     private readonly TaskCompletionSource<ControlReply> _known =
@@ -11,9 +11,7 @@ internal sealed class RequestOutcome(CcrRuntime ccr, BranchContext branch)
     /// <summary>The request's work is rolled back, whatever becomes of the transaction.</summary>
     public void Undo() => End(ControlReply.Failed, "The request's work was undone, because of its response.");
 
-    /// <summary>
-    /// Call it during the request. Only then does the commit pay for telling this service the outcome.
-    /// </summary>
+    /// <summary>Call it during the request, because the caller soon forgets an outcome that nobody asks for.</summary>
     /// <exception cref="InvalidOperationException">The branch has ended.</exception>
     public Task<ControlReply> WatchAsync()
     {

@@ -19,26 +19,18 @@ internal sealed class CallRelay(IReadOnlyDictionary<string, string> services, Op
     {
         string? token = http.Request.Headers[HttpMessages.TokenHeader];
         Attempt? attempt = attempts.Find(token);
-        if (attempt is null && token != HttpMessages.NoToken)
-        {
-            await HttpMessages.RespondAsync(
-                http, StatusCodes.Status403Forbidden,
-                attempts.WhyEnded(token)
-                ?? $"A call needs the token of an open transaction in the header {HttpMessages.TokenHeader}, or the "
-                + $"word {HttpMessages.NoToken}.");
-            return;
-        }
-
         HttpResponseMessage? response = null;
         try
         {
-            if (attempt is null)
+            if (attempt is null || !await attempt.TryUseAsync(async () => response = await CallAsync(http, attempt)))
             {
+                if (await RefusalOutsideAsync(token, http.RequestAborted) is { } why)
+                {
+                    await HttpMessages.RespondAsync(http, StatusCodes.Status403Forbidden, why);
+                    return;
+                }
+
                 response = await SendOutsideAsync(http);
-            }
-            else
-            {
-                await attempt.UseAsync(async () => response = await CallAsync(http, attempt));
             }
         }
         catch (Exception e)
@@ -63,6 +55,13 @@ internal sealed class CallRelay(IReadOnlyDictionary<string, string> services, Op
             service.Plain.Dispose();
         }
     }
+
+    /// <summary>A late call waits for its token's outcome. After a commit it is an ordinary request.</summary>
+    private async Task<string?> RefusalOutsideAsync(string? token, CancellationToken aborted) =>
+        token == HttpMessages.NoToken ? null
+        : attempts.OutcomeOf(token) is { } outcome ? EndedAttempts.RefusalAfter(await outcome.WaitAsync(aborted))
+        : $"A call needs the token of an open transaction in the header {HttpMessages.TokenHeader}, or the word "
+            + $"{HttpMessages.NoToken}.";
 
     /// <summary>A call without the service's response fails the transaction, even if the program goes on.</summary>
     private async Task<HttpResponseMessage> CallAsync(HttpContext http, Attempt attempt)
@@ -116,7 +115,8 @@ internal sealed class CallRelay(IReadOnlyDictionary<string, string> services, Op
         if (fingerprint is not null && !attempt.TryAddRequest(fingerprint))
         {
             throw new InvalidOperationException(
-                $"The same request was sent to {service.Name} twice. If that is meant, give each an Idempotency-Key.");
+                $"The same request was sent to {service.Name} twice, before the first had its response. If that is "
+                + "meant, give each an Idempotency-Key.");
         }
 
         using HttpRequestMessage request = HttpMessages.RequestOf(http.Request, address, body);
@@ -132,9 +132,7 @@ internal sealed class CallRelay(IReadOnlyDictionary<string, string> services, Op
             throw;
         }
 
-        if (fingerprint is not null
-            && response.Headers.NonValidated.TryGetValues(HttpMessages.UndoneHeader, out var by)
-            && service.Name.Equals(Uri.UnescapeDataString($"{by}"), StringComparison.OrdinalIgnoreCase))
+        if (fingerprint is not null)
         {
             attempt.RemoveRequest(fingerprint);
         }

@@ -20,8 +20,8 @@ internal static class HttpMessages
     public const string NoToken = "none";
 
     /// <summary>
-    /// The response header by which a service's sidecar reports that it has undone the request. Its value is the
-    /// service's name, because a .NET service may copy the headers of a further one.
+    /// The response header by which a service's sidecar reports that it has undone the request. The sidecar of
+    /// a caller from release 0.7.0 needs it to send that request again. Its value is the service's name.
     /// </summary>
     public const string UndoneHeader = "ccr-undone";
 

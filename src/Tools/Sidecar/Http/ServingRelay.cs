@@ -1,3 +1,4 @@
+using System.Net;
 using System.Runtime.ExceptionServices;
 using System.Transactions;
 using Ccr.Client;
@@ -7,7 +8,7 @@ using Microsoft.AspNetCore.Http;
 namespace Ccr.Sidecar;
 
 /// <summary>
-/// Passes a request in a transaction to the service's program. It gets a token, which ends with its response.
+/// Passes a request in a transaction to the service's program. It gets a token, which ends after its response.
 /// </summary>
 internal sealed class ServingRelay(CcrRuntime ccr, OpenAttempts attempts, ProgramAddress program) : IDisposable
 {
@@ -120,7 +121,9 @@ internal sealed class ServingRelay(CcrRuntime ccr, OpenAttempts attempts, Progra
             {
                 // The response holds memory of the budget, also if the attempt's end fails.
                 (Attempt attempt, _) = await attempts.RunAsync(
-                    async one => response = await SendAsync(request, one, outcome, cancellation), cancellation);
+                    async one => (response = await SendAsync(request, one, cancellation)).StatusCode
+                        < HttpStatusCode.InternalServerError,
+                    outcome.WatchAsync(), cancellation);
                 if (!attempt.IsUsed)
                 {
                     SidecarMetrics.UnusedTokens.Add(1);
@@ -149,9 +152,8 @@ internal sealed class ServingRelay(CcrRuntime ccr, OpenAttempts attempts, Progra
             $"A request to {ccr.Setup.Settings.ServeAs} failed: {TransientErrors.MessageOf(error)}");
 
     private async Task<HttpResponseMessage> SendAsync(
-        HttpRequestMessage request, Attempt attempt, RequestOutcome outcome, CancellationToken cancellation)
+        HttpRequestMessage request, Attempt attempt, CancellationToken cancellation)
     {
-        attempt.Outcome = outcome;
         request.Headers.Add(HttpMessages.TokenHeader, attempt.Token);
         try
         {

@@ -58,7 +58,7 @@ internal sealed class SessionRelay(
         {
             await ExchangeAsync();
         }
-        else if (machine.WantsTurn)
+        else if (machine is { WantsTurn: true, IsDetached: false })
         {
             await TakeTurnAsync();
         }
@@ -69,7 +69,45 @@ internal sealed class SessionRelay(
                 EndTurn();
             }
 
-            await (machine.BlockedBecause is { } why ? WaitBlockedAsync(why) : _pump.WaitAsync(null, _closing.Task));
+            await (machine.BlockedBecause is { } why ? WaitBlockedAsync(why)
+                : !attempt.Ending.IsCompleted ? _pump.WaitAsync(null, attempt.Ending)
+                : _hasTurn || !program.Input.IsEmpty ? _pump.WaitAsync(null, _closing.Task)
+                : RestAsync());
+        }
+    }
+
+    /// <summary>
+    /// Lets the work end, because this connection has finished what it had begun. While another one has not, this one
+    /// may go on in the transaction, because the other may be waiting for it.
+    /// </summary>
+    private async Task RestAsync()
+    {
+        await program.DrainAsync();
+        if (!program.Input.IsEmpty || program.HasEnded)
+        {
+            return;
+        }
+
+        attempt.Rest();
+        while (program is { Input.IsEmpty: true, HasEnded: false } && !_closing.Task.IsCompleted)
+        {
+            program.BeginWrite(machine.ToProgram);
+            await _pump.WaitAsync(null, _closing.Task);
+            program.Collect();
+        }
+
+        if (attempt.TryWake())
+        {
+            return;
+        }
+
+        if (attempt.Stopped.IsCancellationRequested)
+        {
+            machine.Close(unread: default, attempt.WhyClosed);
+        }
+        else
+        {
+            machine.Pause(attempt.WhyClosed);
         }
     }
 

@@ -72,14 +72,16 @@ public sealed class HandlerTests(Chain chain, ITestOutputHelper output) : ChainT
     }
 
     [Fact]
-    public async Task A_watch_after_the_response_is_unknown()
+    public async Task A_watch_after_the_response_gets_the_outcome_of_a_known_token()
     {
         await OrderAsync(Shop, work => work.CallAsync("billing/charge"));
 
         using ProgramTransaction watch =
             await ProgramTransaction.BeginAsync(Billing.Sidecar, $$"""{"watch":"{{Billing.Tokens.Last()}}"}""");
+        using ProgramTransaction other = await ProgramTransaction.BeginAsync(Billing.Sidecar, """{"watch":"other"}""");
 
-        Assert.Equal("unknown", watch.Reply.State);
+        Assert.Equal(("watching", "unknown"), (watch.Reply.State, other.Reply.State));
+        Assert.Equal("committed", (await watch.ReadAsync()).State);
     }
 
     [Fact]

@@ -72,15 +72,23 @@ public sealed class RaceTests(Chain chain, ITestOutputHelper output) : ChainTest
     [InlineData("POST", null)]
     [InlineData("PUT", "same")]
     [InlineData("DELETE", null)]
-    public async Task A_repeated_call_is_not_sent_and_fails_the_transaction(string method, string? key)
+    public async Task A_call_that_repeats_an_unanswered_one_fails_the_transaction(string method, string? key)
     {
-        Ending ending = await OrderAsync(Shop, async work =>
-        {
-            Assert.Equal(200, (await work.SendAsync(Request(work, method, "charge", "30", key))).Status);
-            Assert.Equal(502, (await work.SendAsync(Request(work, method, "charge", "30", key))).Status);
-        });
+        Billing.Handler = HangAsync;
 
-        ending.AssertFailed("Idempotency-Key");
+        Ending ending = await OrderAsync(
+            Shop,
+            async work =>
+            {
+                _ = work.SendAsync(Request(work, method, "charge", "30", key));
+                await _entered.Task.WaitAsync(Wait.Limit);
+                Reply second = await work.SendAsync(Request(work, method, "charge", "30", key));
+                Assert.Equal(502, second.Status);
+                Assert.Contains("Idempotency-Key", second.Text, StringComparison.Ordinal);
+            },
+            retries: 0);
+
+        ending.AssertFailed();
         Assert.Single(Billing.Requests);
         await AssertRowsAsync(Shop, "", "");
     }
@@ -92,10 +100,18 @@ public sealed class RaceTests(Chain chain, ITestOutputHelper output) : ChainTest
     [InlineData("POST", "charge?again", "30", "one")]
     public async Task A_read_and_a_different_call_are_no_repetition(string method, string path, string body, string key)
     {
+        Billing.Handler = async (work, http) =>
+        {
+            await Task.Delay(100); // the calls overlap
+            await App.InsertAsync(work, http);
+        };
+
         Ending ending = await OrderAsync(Shop, async work =>
         {
-            Assert.Equal(200, (await work.SendAsync(Request(work, method, "charge", "30", "one"))).Status);
-            Assert.Equal(200, (await work.SendAsync(Request(work, method, path, body, key))).Status);
+            Reply[] replies = await Task.WhenAll(
+                work.SendAsync(Request(work, method, "charge", "30", "one")),
+                work.SendAsync(Request(work, method, path, body, key)));
+            Assert.All(replies, reply => Assert.Equal(200, reply.Status));
         });
 
         ending.AssertCommitted();

@@ -1,3 +1,5 @@
+using Microsoft.AspNetCore.Http;
+
 namespace Ccr.Sidecar.Tests.Services;
 
 /// <summary>When a program may send a write again, and what a handled error leaves behind.</summary>
@@ -14,21 +16,35 @@ public sealed class RepeatTests(Chain chain, ITestOutputHelper output) : ChainTe
     [InlineData("X-Retry-Count", false)]
     public async Task Only_the_requests_own_headers_make_it_another_one(string header, bool isAnother)
     {
-        List<int> statuses = [];
+        TaskCompletionSource entered = new(), released = new();
+        Billing.Handler = async (work, http) =>
+        {
+            entered.TrySetResult();
+            await released.Task;
+            await App.InsertAsync(work, http);
+        };
 
         Ending ending = await Shop.RunAsync(async work =>
         {
-            foreach (string value in (string[])["1", "2"])
+            Task<Reply> first = SendAsync("1");
+            await entered.Task.WaitAsync(Wait.Limit);
+            Task<Reply> second = SendAsync("2");
+            await (isAnother ? Task.Delay(100) : second);
+            released.SetResult();
+            Assert.Equal(isAnother ? 200 : 502, (await second).Status);
+            await first;
+
+            Task<Reply> SendAsync(string value)
             {
                 HttpRequestMessage request = work.Request("POST", "billing/charge");
                 request.Headers.TryAddWithoutValidation(header, value);
-                statuses.Add((await work.SendAsync(request)).Status);
+                return work.SendAsync(request);
             }
         });
 
-        Assert.Equal([200, isAnother ? 200 : 502], statuses);
-        Assert.Equal(
-            isAnother ? ("committed", "charge charge") : ("failed", ""), (ending.State, await Billing.RowsAsync()));
+        Assert.Equal(isAnother ? "committed" : "failed", ending.State);
+        Assert.True(ending.Thrown is null, ending.ToString());
+        Assert.Equal(isAnother ? "charge charge" : "", await Billing.RowsAsync());
     }
 
     [Fact]
@@ -51,23 +67,19 @@ public sealed class RepeatTests(Chain chain, ITestOutputHelper output) : ChainTe
     }
 
     [Fact]
-    public async Task A_4xx_of_a_service_of_dotnet_undoes_nothing_even_with_a_copied_report()
+    public async Task A_query_that_was_answered_may_be_sent_again()
     {
-        Depot.Handler = async (work, http) =>
-        {
-            await App.InsertAsync(work, http);
-            http.Response.StatusCode = 409;
-            http.Response.Headers["ccr-undone"] = "another";
-        };
+        Billing.Handler = async (work, http) => await http.Response.WriteAsync(await work.ScalarAsync(
+            App.IdOf(http) == "query" ? "SELECT n FROM counter" : "UPDATE counter SET n = 7"));
 
-        Ending ending = await Billing.RunAsync(async work =>
+        Ending ending = await Shop.RunAsync(async work =>
         {
-            Assert.Equal(409, (await work.SendAsync("POST", "depot/parcel")).Status);
-            Assert.Equal(502, (await work.SendAsync("POST", "depot/parcel")).Status);
+            Assert.Equal("0", await work.CallAsync("billing/query"));
+            await work.CallAsync("billing/write");
+            Assert.Equal("7", await work.CallAsync("billing/query"));
         });
 
-        ending.AssertFailed("twice");
-        Assert.Single(Depot.Requests);
+        ending.AssertCommitted();
     }
 
     [Fact]

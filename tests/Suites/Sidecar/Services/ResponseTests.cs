@@ -144,15 +144,16 @@ public sealed class ResponseTests(Chain chain, ITestOutputHelper output) : Chain
     }
 
     [Fact]
-    public async Task A_handler_that_hides_a_failed_statement_does_not_commit()
+    public async Task A_handler_that_hides_a_conflict_does_not_commit()
     {
         Billing.Handler = async (work, http) =>
         {
             await work.InsertAsync("charge");
-            await Assert.ThrowsAsync<PostgresException>(() => work.ScalarAsync("SELECT 1 / 0"));
+            await Assert.ThrowsAsync<PostgresException>(
+                () => work.ScalarAsync("DO $$BEGIN RAISE SQLSTATE '40001'; END$$"));
         };
 
-        (await OrderAsync(Shop, work => work.SendAsync("POST", "billing/charge"))).AssertFailed();
+        (await OrderAsync(Shop, work => work.SendAsync("POST", "billing/charge"), retries: 0)).AssertFailed();
 
         await AssertRowsAsync(Shop, "", "");
     }
@@ -208,7 +209,7 @@ public sealed class ResponseTests(Chain chain, ITestOutputHelper output) : Chain
     }
 
     [Fact]
-    public async Task The_token_ends_with_the_response()
+    public async Task A_token_is_no_user_after_the_response()
     {
         (Work Work, DbConnection Connection) kept = (null!, null!);
         Billing.Handler = async (work, _) =>
@@ -225,12 +226,10 @@ public sealed class ResponseTests(Chain chain, ITestOutputHelper output) : Chain
                 () => ExecuteAsync(connection, "INSERT INTO ledger VALUES ('late')"));
             Assert.Equal("25000", late.SqlState);
             await Assert.ThrowsAsync<PostgresException>(kept.Work.Open);
-            Assert.Equal(403, (await kept.Work.SendAsync("POST", "depot/late")).Status);
         });
 
         ending.AssertCommitted();
         await AssertRowsAsync(Shop, "order", "charge");
-        Assert.Empty(Depot.Requests);
     }
 
     [Theory]

@@ -33,14 +33,14 @@ public sealed class JoinTests(Servers servers) : SidecarTest(servers)
     }
 
     [Fact]
-    public async Task A_connection_that_stays_joined_gets_errors_until_it_leaves()
+    public async Task A_connection_that_stays_joined_after_a_rollback_gets_errors_until_it_leaves()
     {
         using RawDriver driver = await OpenAsync();
         using ProgramTransaction transaction = await ProgramTransaction.BeginAsync(Shop);
         string join = JoinOf(transaction);
         await driver.QueryAsync(join);
         await driver.SendAsync([.. Extended(Insert("a"), "s"), .. Sync]);
-        Assert.Equal("committed", (await transaction.SendAsync("commit")).State);
+        Assert.Equal("failed", (await transaction.SendAsync("rollback")).State);
 
         Assert.Equal("E:25000 Z:I", await driver.QueryAsync(Insert("b")));
         Assert.Equal("E:25000 Z:I", await driver.QueryAsync("BEGIN"));
@@ -52,7 +52,7 @@ public sealed class JoinTests(Servers servers) : SidecarTest(servers)
         Assert.Equal("C:SET Z:I", await driver.QueryAsync("RESET ccr_transaction"));
         await driver.QueryAsync(Insert("e"));
 
-        Assert.Equal("a e", await RowsAsync());
+        Assert.Equal("e", await RowsAsync());
     }
 
     [Fact]

@@ -31,6 +31,9 @@ internal sealed partial class SessionMachine
     /// <summary>True if the connection's login has asked for the join, so that no statement needs an answer.</summary>
     private bool _isMovedByLogin;
 
+    /// <summary>True between <see cref="Pause"/> and <see cref="Resume"/>.</summary>
+    private bool _isPaused;
+
     /// <summary>Begins in the connection's own session, whose server has just accepted its user.</summary>
     private SessionMachine(SessionStart start, Home home)
     {
@@ -87,6 +90,30 @@ internal sealed partial class SessionMachine
     {
         (NextToken, _isMovedByLogin) = (token, true);
         GiveUp(Attempt.NotOpen);
+    }
+
+    /// <summary>
+    /// The work has ended while the connection was idle. If the connection has an ordinary user, its next statement
+    /// stays in the input, and sets <see cref="WantsTurn"/>. A move and a ROLLBACK are still answered at once.
+    /// </summary>
+    public void Pause(string why)
+    {
+        _isPaused = _home is not null;
+        Close(unread: default, why);
+    }
+
+    /// <param name="refusal">The error for the statements. Null lets them run in the connection's own session.</param>
+    public void Resume(string? refusal)
+    {
+        (_isPaused, WantsTurn) = (false, false);
+        if (refusal is null)
+        {
+            (NextToken, _isMovedByLogin, _isMovedByQuery) = ("", true, false);
+        }
+        else
+        {
+            _refusal = (EndedCode, refusal);
+        }
     }
 
     /// <summary>The machine for <see cref="NextToken"/>. After a token, call <see cref="AnswerJoin"/>.</summary>

@@ -135,6 +135,11 @@ internal sealed partial class SessionMachine
 
     private Verdict AnswerDetached(char type)
     {
+        if (_isPaused && type is not (Frontend.Sync or Frontend.Flush or Frontend.Close))
+        {
+            return AskForTurn();
+        }
+
         _skips = type is Frontend.Parse or Frontend.Bind or Frontend.Describe or Frontend.Execute;
         if (_skips || type is Frontend.Query or Frontend.FunctionCall)
         {

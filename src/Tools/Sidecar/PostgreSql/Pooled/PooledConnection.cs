@@ -1,3 +1,5 @@
+using Ccr.Sidecar.PostgreSql;
+
 namespace Ccr.Sidecar;
 
 /// <summary>
@@ -67,31 +69,35 @@ internal sealed class PooledConnection(
     /// <summary>After a join that has failed, the connection gets errors too. Its work must not commit alone.</summary>
     private async Task JoinAsync(SessionMachine machine, string token, CancellationToken stop)
     {
+        LateStatements late = new(program, machine, attempts.OutcomeOf(token));
         bool isAnswered = false;
         try
         {
-            Attempt attempt = attempts.Find(token)
-                ?? throw new InvalidOperationException(attempts.WhyEnded(token) ?? Attempt.NotOpen);
-            if ((WhyOtherUser() ?? machine.WhyNoJoin) is { } why)
+            if (attempts.Find(token) is not { } attempt || !await attempt.TryUseAsync(() => RelayAsync(attempt)))
             {
-                throw attempt.Fail(why);
+                await late.JoinAsync(stop);
             }
-
-            await attempt.UseAsync(() =>
-            {
-                machine.AnswerJoin(refusal: null);
-                isAnswered = true;
-                return (_joined = new(ccr, server.Name, program, machine, attempt)).RunAsync();
-            });
         }
-        catch (Exception e) when (!isAnswered)
+        catch (Exception e) when (!isAnswered && !stop.IsCancellationRequested)
         {
             SidecarMetrics.RefusedStatements.Add(1);
             machine.AnswerJoin(e.Message);
         }
 
         _joined = null;
-        await new MachinePump(program, machine).RunDetachedAsync(stop);
+        await late.RunAsync(stop);
+
+        Task RelayAsync(Attempt attempt)
+        {
+            if ((WhyOtherUser() ?? machine.WhyNoJoin) is { } why)
+            {
+                throw attempt.Fail(why);
+            }
+
+            machine.AnswerJoin(refusal: null);
+            isAnswered = true;
+            return (_joined = new(ccr, server.Name, program, machine, attempt)).RunAsync();
+        }
     }
 
     private string? WhyOtherUser() => user == server.User ? null
