@@ -91,8 +91,10 @@ lint_python() {
   mapfile -t found < <(files '*.py')
   prepare python "${found[@]}" || return 0
   check ruff ruff check --no-cache --line-length 120 --select E,F,W,I,B "${found[@]}"
+  local mypy=(env MYPYPATH=src/Packages/python mypy --strict --cache-dir "$artifacts/mypy")
+  check "mypy src/Packages/python" "${mypy[@]}" --package ccr
   for file in "${found[@]}"; do # one at a time: scripts in different directories may share a name
-    [[ $file = tests/* ]] || check "mypy $file" mypy --strict --cache-dir "$artifacts/mypy" "$file"
+    [[ $file = tests/* || $file = src/Packages/python/* ]] || check "mypy $file" "${mypy[@]}" "$file"
   done
 }
 

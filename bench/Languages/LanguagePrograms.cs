@@ -36,12 +36,16 @@ internal sealed class LanguagePrograms : IAsyncDisposable
             await AddSidecarAsync(DepotSidecar, "depot", stock, "Ccr:ServeAs=depot", $"Sidecar:Program={python}");
         SidecarProcess shop =
             await AddSidecarAsync(ShopSidecar, "shop", orders, stock, $"Ccr:Services:depot={depot.Url}");
+        TestCommand service = new(
+            "/usr/bin/python3", "-B", $"{s_programs}/depot.py", $"{python.Port}", $"{depot.PostgreSqlPort}", urls[1]);
+        service.Environment["CCR_SOCKET"] = depot.Socket;
+        service.Environment["PYTHONPATH"] = Path.Combine(ThisBuild.RepositoryRoot, "src/Packages/python");
+        await AddAsync(Python, service);
         await AddAsync(
-            Python, "/usr/bin/python3", $"{s_programs}/depot.py", $"{python.Port}", $"{depot.PostgreSqlPort}", urls[1]);
+            DotNetDepot, new(["dotnet", .. CommitWay.Current, "ccr-service", .. connections, $"{dotNetDepot}"]));
         await AddAsync(
-            DotNetDepot, ["dotnet", .. CommitWay.Current, "ccr-service", .. connections, $"{dotNetDepot}"]);
-        await AddAsync(
-            DotNetShop, ["dotnet", .. CommitWay.Current, "web", .. connections, $"{dotNetDepot}", $"{dotNetShop}"]);
+            DotNetShop,
+            new(["dotnet", .. CommitWay.Current, "web", .. connections, $"{dotNetDepot}", $"{dotNetShop}"]));
         _processes[Node] = new TestCommand(Prerequisites.Find("node"), await InstallShopAsync())
         {
             Environment =
@@ -117,9 +121,9 @@ internal sealed class LanguagePrograms : IAsyncDisposable
         return _sidecars[^1];
     }
 
-    private async Task AddAsync(string name, params string[] words)
+    private async Task AddAsync(string name, TestCommand command)
     {
-        _processes[name] = new TestCommand(words) { Pipes = Pipes.All }.Start();
+        _processes[name] = (command with { Pipes = Pipes.All }).Start();
         await _processes[name].ExpectLineAsync("ready", s_limit);
     }
 }

@@ -152,7 +152,13 @@ public sealed class Campaign(Action<string> say)
     {
         _billing = new TestCommand(Python, "-B", Path.Combine(s_demo, "billing.py"), $"{_billingPort}")
         {
-            Environment = { ["PGPORT"] = $"{_billingSidecar.PostgreSqlPort}", ["PGUSER"] = "ccr" },
+            Environment =
+            {
+                ["CCR_SOCKET"] = _billingSidecar.Socket,
+                ["PGPORT"] = $"{_billingSidecar.PostgreSqlPort}",
+                ["PGUSER"] = "ccr",
+                ["PYTHONPATH"] = Path.Combine(ThisBuild.RepositoryRoot, "src", "Packages", "python"),
+            },
         }.Start();
         return _billing.ExpectLineAsync("Billing listens", s_limit);
     }

@@ -5,26 +5,22 @@ from collections.abc import Iterator
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
+import ccr
 import psycopg
-from psycopg import sql
 
 Connection = psycopg.Connection[tuple[object, ...]]
 pool: list[Connection] = []
 
 
 @contextlib.contextmanager
-def joined(token: str | None) -> Iterator[Connection]:
-    """A connection of the pool, in the token's transaction. After an error, it does not return to the pool."""
+def connection() -> Iterator[Connection]:
+    """Transactions and ordinary work share this pool. After an error, a connection does not return to it."""
     try:
         db = pool.pop()
     except IndexError:
         db = psycopg.connect(host="127.0.0.1", dbname="accounts", autocommit=True)
     try:
-        if token:
-            db.execute(sql.SQL("SET ccr_transaction = {}").format(token))
         yield db
-        if token:
-            db.execute("SET ccr_transaction = ''")
     except psycopg.Error:
         db.close()
         raise
@@ -35,10 +31,10 @@ class Billing(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         _, kind, order = self.path.split("/")
         try:
-            with joined(self.headers["ccr-transaction"]) as db:
+            with ccr.serving(self.headers["ccr-transaction"]), connection() as db:
                 db.execute(f"INSERT INTO {'notes' if kind == 'notes' else 'ledger'} (id) VALUES (%s)", [order])
             self.send_response_only(HTTPStatus.CREATED)
-        except psycopg.Error as error:
+        except (psycopg.Error, ccr.TransactionError) as error:
             self.log_error("%r", error)
             self.send_response_only(HTTPStatus.INTERNAL_SERVER_ERROR)
         self.send_header("Content-Length", "0")

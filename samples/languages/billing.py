@@ -1,4 +1,7 @@
-"""A service with psycopg 3. POST /charges/ID books a charge. Usage: python3 billing.py [PORT]"""
+"""A service with psycopg 3. POST /charges/ID books a charge.
+
+Usage, after pip has installed Ccr's wheel: PGUSER=shop python3 billing.py [PORT]
+"""
 import os
 import sys
 from http import HTTPStatus
@@ -11,8 +14,8 @@ import psycopg
 PORT = os.environ.get("PGPORT", "5433")
 
 
-def charge(token: str, order: str) -> None:
-    with psycopg.connect(host="127.0.0.1", port=PORT, dbname="accounts", user=token) as db:
+def charge(order: str) -> None:
+    with psycopg.connect(host="127.0.0.1", port=PORT, dbname="accounts") as db:
         db.execute("INSERT INTO ledger (id) VALUES (%s)", [order])
 
 
@@ -25,10 +28,8 @@ class Billing(BaseHTTPRequestHandler):
 
     def book(self, order: str) -> HTTPStatus:
         try:
-            if token := self.headers["ccr-transaction"]:
-                charge(token, order)  # The caller's transaction commits the charge.
-            else:
-                ccr.run(lambda token: charge(token, order))
+            with ccr.serving(self.headers["ccr-transaction"], self.headers["ccr-transaction-id"]):
+                ccr.run(lambda: charge(order))  # It is a part of the caller's transaction, if there is one.
         except Exception as error:
             self.log_error("%r", error)
             is_repeated = isinstance(error.__cause__ or error, psycopg.errors.UniqueViolation)

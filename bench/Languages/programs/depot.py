@@ -4,6 +4,7 @@ from functools import cached_property
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
+import ccr
 import psycopg
 
 UPDATE = "UPDATE account SET v = v + 1 WHERE id = %s"
@@ -26,8 +27,8 @@ class Depot(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         row = int(self.path[1:])
         if token := self.headers["ccr-transaction"]:
-            self.via_sidecar.execute(f"SET ccr_transaction = '{token}'", prepare=False)
-            self.via_sidecar.execute(UPDATE, [row])
+            with ccr.serving(token):
+                self.via_sidecar.execute(UPDATE, [row])
         else:
             self.stock.execute(UPDATE, [row])
         self.send_response_only(HTTPStatus.NO_CONTENT)

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Ccr.Databases.Testing;
+using Ccr.Sidecar.Tests.Support;
 
 namespace Ccr.Sidecar.Tests;
 
@@ -14,9 +15,18 @@ public sealed class ClientFolder : IDisposable
     public const string Asyncpg = "/usr/lib/python3/dist-packages/asyncpg/__init__.py";
     public const string SqlAlchemy = "/usr/lib/python3/dist-packages/sqlalchemy/__init__.py";
     public const string Django = "/usr/lib/python3/dist-packages/django/__init__.py";
+    public const string Requests = "/usr/lib/python3/dist-packages/requests/__init__.py";
+
+    /// <summary>What builds and installs the wheel.</summary>
+    public const string Wheel = "/usr/lib/python3/dist-packages/setuptools/__init__.py "
+        + "/usr/lib/python3/dist-packages/wheel/__init__.py /usr/lib/python3/dist-packages/pip/__init__.py";
+
+    /// <summary>conda-forge's Python with current releases of Django, FastAPI, SQLAlchemy and the drivers.</summary>
+    public const string CurrentPython = "django-6/bin/python";
 
     private static readonly string[] Sources = ["samples/languages", "tests/Suites/Sidecar/Drivers/programs"];
     private static readonly string[] Installed = ["node_modules", "generated"];
+    private static readonly Lazy<Task<DirectoryInfo>> s_wheel = new(InstallWheelOnceAsync);
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("ccr-clients-");
 
@@ -75,7 +85,20 @@ public sealed class ClientFolder : IDisposable
             PathOf(Path.Combine(subfolder, "node_modules")), Path.Combine(kept, "node_modules"));
     }
 
+    /// <summary>Gives this folder's programs the package ccr. pip installs it once in a run.</summary>
+    public async Task InstallWheelAsync() => Copy(await s_wheel.Value, _folder);
+
     public void Dispose() => _folder.Delete(recursive: true);
+
+    private static async Task<DirectoryInfo> InstallWheelOnceAsync()
+    {
+        string wheel = await LanguagePackage.BuildAsync("wheel");
+        DirectoryInfo target = Directory.CreateTempSubdirectory("ccr-pip-");
+        AppDomain.CurrentDomain.ProcessExit += (_, _) => target.Delete(recursive: true);
+        TestCommand install = new(Python, "-m", "pip", "install", "--no-index", "--target", target.FullName, wheel);
+        await (install with { Limit = TimeSpan.FromMinutes(2) }).RunAsync();
+        return target;
+    }
 
     private static void Copy(DirectoryInfo from, DirectoryInfo to)
     {

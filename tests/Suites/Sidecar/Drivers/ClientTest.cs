@@ -41,6 +41,13 @@ public abstract class ClientTest(Servers servers) : SidecarTest(servers)
         Assert.Equal([$"{Id}-kept"], await IdsAsync("orders", Id));
     }
 
+    /// <summary>The same for a program in Python, with the package.</summary>
+    protected async Task AssertPythonKeepsOneRowAsync(params string[] program)
+    {
+        await Folder.InstallWheelAsync();
+        await AssertKeepsOneRowAsync(program);
+    }
+
     /// <summary>Makes orders run a statement of PL/pgSQL while it prepares or commits this row.</summary>
     protected Task AtCommitAsync(string row, string statement) => Servers.First.ExecuteAsync(
         $"""

@@ -65,7 +65,7 @@ public sealed class DriverTests(Servers servers) : ClientTest(servers)
     }
 
     [Theory]
-    [Needs(Psycopg)]
+    [Needs($"{Psycopg} {Wheel}")]
     [InlineData("pipeline")]
     [InlineData("failed_pipeline")]
     [InlineData("copy")]
@@ -73,11 +73,13 @@ public sealed class DriverTests(Servers servers) : ClientTest(servers)
     [InlineData("notices")]
     [InlineData("prepared_statements")]
     [InlineData("nested_transactions")]
-    public Task Psycopg_works_with(string feature) => AssertKeepsOneRowAsync(Python, "psycopg_cases.py", feature);
+    public Task Psycopg_works_with(string feature) =>
+        AssertPythonKeepsOneRowAsync(Python, "psycopg_cases.py", feature);
 
     [Theory]
-    [Needs(Asyncpg)]
+    [Needs($"{Asyncpg} {Wheel}")]
     [InlineData("startup_parameters")]
     [InlineData("own_transactions")]
-    public Task Asyncpg_works_with(string feature) => AssertKeepsOneRowAsync(Python, "asyncpg_cases.py", feature);
+    public Task Asyncpg_works_with(string feature) =>
+        AssertPythonKeepsOneRowAsync(Python, "asyncpg_cases.py", feature);
 }

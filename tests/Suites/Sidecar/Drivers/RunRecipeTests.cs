@@ -4,15 +4,21 @@ using Ccr.Databases.Testing;
 namespace Ccr.Sidecar.Tests;
 
 /// <summary>
-/// ccr.mjs and ccr.py report the true outcome. Their work hands its token to the test, and ends as the test says.
+/// The packages' run reports the true outcome. Its work hands its token to the test, and ends as the test says.
 /// </summary>
 [Trait("Category", "Integration")]
-[Needs("node python3")]
+[Needs($"node python3 {ClientFolder.Wheel}")]
 public sealed class RunRecipeTests(Servers servers) : ClientTest(servers)
 {
-    public static TheoryData<string> Languages => ["node", "python3"];
+    public static TheoryData<string> Languages => ["node", "python3", "asyncio"];
 
     private string Insert => $"INSERT INTO ledger VALUES ('{Id}')";
+
+    public override async ValueTask InitializeAsync()
+    {
+        await base.InitializeAsync();
+        await Folder.InstallWheelAsync();
+    }
 
     [Theory]
     [MemberData(nameof(Languages))]
@@ -43,10 +49,11 @@ public sealed class RunRecipeTests(Servers servers) : ClientTest(servers)
 
     [Theory]
     [MemberData(nameof(Languages))]
-    public async Task An_ignored_error_fails_with_its_code(string language)
+    public async Task An_error_of_the_commit_fails_with_its_code(string language)
     {
+        await AtCommitAsync(Id, "RAISE SQLSTATE '23505'");
         using TestProcess program = Start(language, Shop.Socket);
-        await WorkAsync(await program.ReadLineAsync(), $"{Insert}; {Insert}", exitCode: 1);
+        await WorkAsync(await program.ReadLineAsync(), Insert);
 
         Assert.Equal("failed 23505 -", await EndWorkAsync(program, "return"));
         Assert.Empty(await IdsAsync("orders", Id));
@@ -169,8 +176,12 @@ public sealed class RunRecipeTests(Servers servers) : ClientTest(servers)
 
     private TestProcess Start(string language, string socket, string options = "{}", int runs = 1)
     {
-        TestCommand command =
-            Folder.Command(language, language == "node" ? "outcome.mjs" : "outcome.py", options, $"{runs}");
+        TestCommand command = language switch
+        {
+            "node" => Folder.Command("node", "outcome.mjs", options, $"{runs}"),
+            "python3" => Folder.Command(ClientFolder.Python, "outcome.py", options, $"{runs}"),
+            _ => Folder.Command(ClientFolder.Python, "outcome.py", options, $"{runs}", "async"),
+        };
         command.Environment["CCR_SOCKET"] = socket;
         return (command with { Pipes = Pipes.All }).Start();
     }

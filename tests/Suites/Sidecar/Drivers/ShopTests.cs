@@ -6,7 +6,7 @@ using static Ccr.Sidecar.Tests.ClientFolder;
 namespace Ccr.Sidecar.Tests;
 
 /// <summary>The callers of samples/languages, with its service billing.py.</summary>
-[Needs(Psycopg)]
+[Needs($"{Psycopg} {Wheel}")]
 public sealed class ShopTests(Servers servers) : IClassFixture<Servers>, IDisposable
 {
     private readonly ClientFolder _folder = new();
@@ -32,7 +32,10 @@ public sealed class ShopTests(Servers servers) : IClassFixture<Servers>, IDispos
         int port = KeptPort.Take();
         await using SidecarProcess billing = await SidecarProcess.StartAsync(
             "billing", servers.Setting("accounts"), "Ccr:ServeAs=billing", $"Sidecar:Program=http://127.0.0.1:{port}");
-        using TestProcess service = _folder.Command(billing, Python, "billing.py", $"{port}").Start();
+        await _folder.InstallWheelAsync();
+        TestCommand serve = _folder.Command(billing, Python, "billing.py", $"{port}");
+        serve.Environment["PGUSER"] = "ccr";
+        using TestProcess service = serve.Start();
         await using SidecarProcess shop = await SidecarProcess.StartAsync(
             "shop", servers.Setting("orders"), servers.Setting("stock"), $"Ccr:Services:billing={billing.Url}");
         await service.ExpectLineAsync("Billing listens");

@@ -11,22 +11,22 @@ INSERT = "INSERT INTO ledger (id) VALUES ($1)"
 KEPT, UNDONE = f"{sys.argv[2]}-kept", f"{sys.argv[2]}-undone"
 
 
-async def connect(token: str, **settings: str) -> asyncpg.Connection:
+async def connect(**settings: str) -> asyncpg.Connection:
     return await asyncpg.connect(
-        host="127.0.0.1", port=int(os.environ["PGPORT"]), database="orders", user=token, server_settings=settings)
+        host="127.0.0.1", port=int(os.environ["PGPORT"]), database="orders", user="ccr", server_settings=settings)
 
 
-async def startup_parameters(token: str) -> None:
+async def startup_parameters() -> None:
     settings = {"search_path": "pg_catalog, public", "TimeZone": "Asia/Tokyo", "shop.motto": "it's \\ fine"}
-    db = await connect(token, **settings)
+    db = await connect(**settings)
     assert {name: await db.fetchval("SELECT current_setting($1)", name) for name in settings} == settings
     assert db.get_settings().TimeZone == "Asia/Tokyo"
     await db.execute(INSERT, KEPT)
     await db.close()
 
 
-async def own_transactions(token: str) -> None:
-    db = await connect(token)
+async def own_transactions() -> None:
+    db = await connect()
     with contextlib.suppress(asyncpg.UniqueViolationError):
         async with db.transaction():
             await db.executemany(INSERT, [[UNDONE], [UNDONE]])
@@ -37,4 +37,4 @@ async def own_transactions(token: str) -> None:
     await db.close()
 
 
-ccr.run(lambda token: asyncio.run(globals()[sys.argv[1]](token)))
+asyncio.run(ccr.arun(globals()[sys.argv[1]]))

@@ -12,8 +12,8 @@ INSERT = "INSERT INTO ledger (id) VALUES (%s)"
 KEPT, UNDONE = f"{sys.argv[2]}-kept", f"{sys.argv[2]}-undone"
 
 
-def connect(token: str, autocommit: bool = False) -> psycopg.Connection:
-    return psycopg.connect(host="127.0.0.1", port=os.environ["PGPORT"], dbname="orders", user=token,
+def connect(autocommit: bool = False) -> psycopg.Connection:
+    return psycopg.connect(host="127.0.0.1", port=os.environ["PGPORT"], dbname="orders", user="ccr",
                            autocommit=autocommit)
 
 
@@ -26,8 +26,8 @@ def raises(*kinds: type[Exception]) -> Iterator[None]:
     raise AssertionError(f"None of {kinds} was raised.")
 
 
-def pipeline(token: str) -> None:
-    with connect(token) as db, db.pipeline():
+def pipeline() -> None:
+    with connect() as db, db.pipeline():
         db.cursor().executemany(INSERT, [[f"{UNDONE}-{n}"] for n in range(500)])
         db.rollback()
         squares = [db.execute("SELECT %s::int ^ 2", [n]) for n in range(20)]
@@ -37,16 +37,16 @@ def pipeline(token: str) -> None:
         assert [cursor.fetchone() for cursor in squares] == [(n * n,) for n in range(20)]
 
 
-def failed_pipeline(token: str) -> None:
-    with connect(token) as db:
+def failed_pipeline() -> None:
+    with connect() as db:
         with raises(psycopg.errors.UniqueViolation):
             db.cursor().executemany(INSERT, [[UNDONE], [UNDONE], [f"{UNDONE}-skipped"]])
         db.rollback()
         db.execute(INSERT, [KEPT])
 
 
-def copy(token: str) -> None:
-    with connect(token) as db:
+def copy() -> None:
+    with connect() as db:
         with raises(ZeroDivisionError, psycopg.errors.QueryCanceled):  # Versions differ in which they raise.
             with db.cursor().copy("COPY ledger (id) FROM STDIN") as rows:
                 rows.write_row([UNDONE])
@@ -58,8 +58,8 @@ def copy(token: str) -> None:
             assert sum(len(block) for block in rows) == 3000 * 1001
 
 
-def cancel(token: str) -> None:
-    with connect(token) as db:
+def cancel() -> None:
+    with connect() as db:
         db.add_notice_handler(lambda _: threading.Thread(target=db.cancel).start())
         db.execute(INSERT, [UNDONE])
         with raises(psycopg.errors.QueryCanceled):
@@ -68,27 +68,27 @@ def cancel(token: str) -> None:
         db.execute(INSERT, [KEPT])
 
 
-def notices(token: str) -> None:
+def notices() -> None:
     seen: list[tuple[str | None, str | None]] = []
-    with connect(token) as db:
+    with connect() as db:
         db.add_notice_handler(lambda notice: seen.append((notice.severity, notice.message_primary)))
         db.execute("DO $$ BEGIN RAISE NOTICE 'one'; RAISE WARNING 'zwölf'; END $$")
         db.execute(INSERT, [KEPT])
     assert seen == [("NOTICE", "one"), ("WARNING", "zwölf")], seen
 
 
-def prepared_statements(token: str) -> None:
+def prepared_statements() -> None:
     """Each connection gives its first statement the same name."""
     for n in range(3):
-        with connect(token, autocommit=True) as db:
+        with connect(autocommit=True) as db:
             for _ in range(2):
                 assert db.execute(f"SELECT {n} + %s", [10], prepare=True).fetchone() == (n + 10,)
-    with connect(token) as db:
+    with connect() as db:
         db.execute(INSERT, [KEPT], prepare=True)
 
 
-def nested_transactions(token: str) -> None:
-    with connect(token, autocommit=True) as db:
+def nested_transactions() -> None:
+    with connect(autocommit=True) as db:
         with db.transaction():
             db.execute(INSERT, [KEPT])
             with raises(psycopg.errors.UniqueViolation), db.transaction():

@@ -1,35 +1,41 @@
-"""The application of FrameworkTest, in Django."""
+"""The application of FrameworkTest, in Django. As a program, it serves WSGI."""
 import contextlib
 import os
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from wsgiref.simple_server import WSGIServer, make_server
 
-import ccr_django
+import ccr
+import django
 import requests
 from django.conf import settings
 from django.core.wsgi import get_wsgi_application
 from django.db import connection, models, transaction
 from django.http import HttpResponse, HttpResponseRedirect, StreamingHttpResponse
 from django.urls import path
+from django.utils.deprecation import MiddlewareMixin
 
 CALLS = os.environ["CCR_CALLS"]
 SIDECAR = {"ENGINE": "django.db.backends.postgresql", "HOST": "127.0.0.1", "USER": "ccr", "CONN_MAX_AGE": None}
+if django.VERSION >= (6,):
+    SIDECAR |= {"CONN_MAX_AGE": 0, "OPTIONS": {"pool": {"min_size": 1, "max_size": 3}}}
 settings.configure(
     DATABASES={
         "default": SIDECAR | {"NAME": "orders"},
         "stock": SIDECAR | {"NAME": "stock"},
         "direct": SIDECAR | {"NAME": "orders", "PORT": os.environ["DIRECT_PORT"]},
     },
-    MIDDLEWARE=["ccr_django.middleware", "__main__.early"],
-    ROOT_URLCONF="__main__",
+    MIDDLEWARE=["ccr.django.middleware", f"{__name__}.Early"],
+    ROOT_URLCONF=__name__,
+    TASKS={"default": {"BACKEND": "django_asgi_app.Broker"}},
     SECRET_KEY="test",
     LOGGING_CONFIG=None,
 )
 
 
-def early(get_response):
-    return lambda request: HttpResponseRedirect("/early/") if request.path == "/early" else get_response(request)
+class Early(MiddlewareMixin):
+    def process_request(self, request):
+        return HttpResponseRedirect("/early/") if request.path == "/early" else None
 
 
 application = get_wsgi_application()
@@ -98,9 +104,9 @@ def work(request):
 def run(request):
     Entry.objects.create(id=f"{request.GET['id']}-before")
     try:
-        ccr_django.run(lambda: work(request))
+        ccr.run(lambda: work(request))
         return HttpResponse("committed")
-    except ccr_django.TransactionError as error:
+    except ccr.TransactionError as error:
         return HttpResponse(error.state)
     finally:
         Entry.objects.create(id=f"{request.GET['id']}-after")
@@ -124,4 +130,5 @@ class Server(WSGIServer):
         served.add_done_callback(lambda _: self.shutdown_request(request))
 
 
-make_server("127.0.0.1", int(os.environ["PORT"]), application, Server).serve_forever()
+if __name__ == "__main__":
+    make_server("127.0.0.1", int(os.environ["PORT"]), application, Server).serve_forever()
