@@ -93,17 +93,19 @@ internal sealed class LanguagePrograms : IAsyncDisposable
 
     private static Uri NewAddress() => new($"http://127.0.0.1:{KeptPort.Take()}/");
 
-    /// <summary>Puts the shop beside the samples' run and their packages, and returns its path.</summary>
+    /// <summary>Puts the shop beside the samples' packages and ccr-client, and returns its path.</summary>
     private static async Task<string> InstallShopAsync()
     {
         string folder = Directory.CreateDirectory(Path.Combine(ThisBuild.Artifacts, "bench-languages")).FullName;
         string samples = Path.Combine(ThisBuild.RepositoryRoot, "samples/languages");
-        foreach (string file in (string[])[$"{samples}/package.json", $"{samples}/ccr.mjs", $"{s_programs}/shop.mjs"])
+        foreach (string file in (string[])[$"{samples}/package.json", $"{s_programs}/shop.mjs"])
         {
             File.Copy(file, Path.Combine(folder, Path.GetFileName(file)), overwrite: true);
         }
 
-        string[] install = ["install", "--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund"];
+        string package = Path.Combine(ThisBuild.RepositoryRoot, "src/Packages/node");
+        string[] install =
+            ["install", "--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund", "--no-save", package];
         await new TestCommand([Prerequisites.Find("npm"), .. install]) { Directory = folder }.RunAsync();
         return Path.Combine(folder, "shop.mjs");
     }

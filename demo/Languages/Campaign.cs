@@ -79,12 +79,14 @@ public sealed class Campaign(Action<string> say)
     private static async Task InstallShopAsync()
     {
         Directory.CreateDirectory(s_shop);
-        foreach (string file in (string[])["package.json", "frameworks/ccr-express.cjs", $"{s_demo}/shop.mjs"])
+        foreach (string file in (string[])["package.json", $"{s_demo}/shop.mjs"])
         {
             File.Copy(Path.Combine(s_samples, file), Path.Combine(s_shop, Path.GetFileName(file)), overwrite: true);
         }
 
-        string[] install = ["install", "--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund"];
+        string package = Path.Combine(ThisBuild.RepositoryRoot, "src/Packages/node");
+        string[] install =
+            ["install", "--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund", "--no-save", package];
         await new TestCommand([Prerequisites.Find("npm"), .. install]) { Directory = s_shop }.RunAsync();
     }
 

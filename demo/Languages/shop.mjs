@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import pg from 'pg';
-import { run } from './ccr-express.cjs';
+import { run } from 'ccr-client';
 
 const CLIENTS = 6;
 let isOpen = true;

@@ -3,7 +3,7 @@
 import { request } from 'node:http';
 import { createInterface } from 'node:readline';
 import pg from 'pg';
-import { run } from './ccr.mjs';
+import { run } from 'ccr-client';
 
 const UPDATE = 'UPDATE account SET v = v + 1 WHERE id = $1', ROWS_OF_CLIENT = 100;
 const { PGPORT, CCR_CALLS, ORDERS, STOCK, DOTNET_SHOP, PYTHON_DEPOT } = process.env;
@@ -15,33 +15,22 @@ const poolOf = (url, port) => new pg.Pool({
 const orders = poolOf(ORDERS), stock = poolOf(STOCK);
 const viaSidecar = { orders: poolOf(ORDERS, PGPORT), stock: poolOf(STOCK, PGPORT) };
 
-/** As in the file for Express, a connection changes its transaction at its next use. */
-async function update(database, token, row) {
-  const db = await viaSidecar[database].connect();
-  try {
-    await db.query(`SET ccr_transaction = '${token}'`);
-    await db.query(UPDATE, [row]);
-  } finally {
-    db.release();
-  }
-}
-
-function post(url, headers = {}) {
+function post(url) {
   return new Promise((resolve, reject) => {
     const answered = response => response.resume().on('end', () =>
       response.statusCode < 300 ? resolve() : reject(new Error(`${url} answered ${response.statusCode}.`)));
-    request(url, { method: 'POST', headers }, answered).on('error', reject).end();
+    request(url, { method: 'POST' }, answered).on('error', reject).end();
   });
 }
 
 const ways = {
-  'sidecar-databases': row => run(async token => {
-    await update('orders', token, row);
-    await update('stock', token, row);
+  'sidecar-databases': row => run(async () => {
+    await viaSidecar.orders.query(UPDATE, [row]);
+    await viaSidecar.stock.query(UPDATE, [row]);
   }),
-  'sidecar-service': row => run(async token => {
-    await update('orders', token, row);
-    await post(`${CCR_CALLS}/depot/${row}`, { 'ccr-transaction': token });
+  'sidecar-service': row => run(async () => {
+    await viaSidecar.orders.query(UPDATE, [row]);
+    await post(`${CCR_CALLS}/depot/${row}`);
   }),
   'dotnet-databases': row => post(`${DOTNET_SHOP}databases/${row}`),
   'dotnet-service': row => post(`${DOTNET_SHOP}service/${row}`),

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Ccr.Databases.Testing;
+using Ccr.Sidecar.Tests.Support;
 
 namespace Ccr.Sidecar.Tests;
 
@@ -7,7 +8,7 @@ namespace Ccr.Sidecar.Tests;
 /// The packages' run reports the true outcome. Its work hands its token to the test, and ends as the test says.
 /// </summary>
 [Trait("Category", "Integration")]
-[Needs($"node python3 {ClientFolder.Wheel}")]
+[Needs($"node npm python3 {ClientFolder.Wheel}")]
 public sealed class RunRecipeTests(Servers servers) : ClientTest(servers)
 {
     public static TheoryData<string> Languages => ["node", "python3", "asyncio"];
@@ -18,6 +19,7 @@ public sealed class RunRecipeTests(Servers servers) : ClientTest(servers)
     {
         await base.InitializeAsync();
         await Folder.InstallWheelAsync();
+        await NodePackage.InstallAsync(Folder);
     }
 
     [Theory]

@@ -1,6 +1,7 @@
 using System.Net;
 using Ccr.Databases.Testing;
 using Ccr.Demo;
+using Ccr.Sidecar.Tests.Support;
 using static Ccr.Sidecar.Tests.ClientFolder;
 
 namespace Ccr.Sidecar.Tests;
@@ -15,8 +16,8 @@ public sealed class ShopTests(Servers servers) : IClassFixture<Servers>, IDispos
     [Needs("node npm")]
     public async Task An_order_of_Node_js_commits_only_with_its_charge_in_Python()
     {
-        await _folder.InstallNpmPackagesAsync();
-        await AssertAllOrNothingAsync("node", "node", "shop.mjs");
+        await NodePackage.InstallWithLibrariesAsync(_folder);
+        await AssertAllOrNothingAsync("node", "env", "PGUSER=ccr", "node", "shop.mjs");
     }
 
     [Fact]

@@ -1,6 +1,6 @@
 namespace Ccr.Sidecar.Tests;
 
-/// <summary>The recipes that have to be generated or compiled, and the own transactions of their drivers.</summary>
+/// <summary>The recipes that have to be compiled, and the own transactions of their drivers.</summary>
 [Trait("Category", "Long")]
 public sealed class SlowRecipeTests(Servers servers) : ClientTest(servers)
 {
@@ -8,27 +8,6 @@ public sealed class SlowRecipeTests(Servers servers) : ClientTest(servers)
     private const string Go = "/usr/bin/go", LibPq = "/usr/share/gocode/src/github.com/lib/pq/conn.go";
 
     private static string[] Java => [.. InTransaction, "java", "-cp", Jdbc];
-
-    [Fact]
-    [Needs("node npm")]
-    public async Task The_recipe_for_Prisma_commits_all_or_nothing()
-    {
-        await GeneratePrismaClientAsync();
-        await AssertAllOrNothingAsync("node", "prisma/with-prisma.mjs");
-    }
-
-    [Fact]
-    [Needs("node npm")]
-    public async Task One_Prisma_client_keeps_concurrent_transactions_and_its_own_apart()
-    {
-        await GeneratePrismaClientAsync();
-        await RunAsync(["node", "prisma-transactions.mjs", Id]);
-        Assert.Equal([$"{Id}-0", $"{Id}-2", $"{Id}-4"], await IdsAsync("orders", Id));
-    }
-
-    [Fact]
-    [Needs($"javac {Jdbc}")]
-    public Task The_recipe_for_JDBC_commits_all_or_nothing() => AssertAllOrNothingAsync([.. Java, "WithJdbc.java"]);
 
     [Fact]
     [Needs($"javac {Jdbc}")]
@@ -44,17 +23,6 @@ public sealed class SlowRecipeTests(Servers servers) : ClientTest(servers)
     [Needs($"{Go} {LibPq}")]
     public async Task Go_commits_and_rolls_back_its_own_transactions() =>
         await AssertKeepsOneRowAsync([.. InTransaction, await BuildAsync("go_transactions.go")]);
-
-    private async Task GeneratePrismaClientAsync()
-    {
-        await Folder.InstallNpmPackagesAsync("prisma");
-        TestCommand generate = Folder.Command("node", "node_modules/.bin/prisma", "generate");
-
-        // Prisma would look for updates, and download a program that only migrations use.
-        generate.Environment["CHECKPOINT_DISABLE"] = "1";
-        generate.Environment["PRISMA_SCHEMA_ENGINE_BINARY"] = "/bin/true";
-        await (generate with { Directory = Folder.PathOf("prisma") }).RunAsync();
-    }
 
     private async Task<string> BuildAsync(string source)
     {

@@ -1,7 +1,7 @@
 // outcome.mjs OPTIONS RUNS: each attempt prints its token, and reads "return" or "throw". Each run prints its outcome,
 // and then waits for a line.
 import { createInterface } from 'node:readline';
-import { run } from './ccr.mjs';
+import { run } from 'ccr-client';
 
 const input = createInterface({ input: process.stdin });
 const orders = input[Symbol.asyncIterator]();

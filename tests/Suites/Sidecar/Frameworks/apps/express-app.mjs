@@ -1,15 +1,19 @@
 // The application of FrameworkTest, in Express. Its argument names the ORM.
-import { afterCommit, middleware, run } from './ccr-express.cjs';
+import * as ccr from 'ccr-client';
 import { once } from 'node:events';
+import { request as send } from 'node:http';
+import { setTimeout as pause } from 'node:timers/promises';
 import express from 'express';
+import pg from 'pg';
 
+const { afterCommit, middleware, run } = ccr;
 const { CCR_CALLS, DIRECT_PORT, PGPORT, PORT } = process.env;
 const host = '127.0.0.1', user = 'ccr', max = 3;
 
 // Each opens a database. `own` inserts a row in a transaction of the ORM, with hooks, and then calls `last` in it.
 const orms = {
   async pg(database, port) {
-    const { Pool, Query } = (await import('pg')).default;
+    const { Pool, Query } = pg;
     const pool = new Pool({ host, port, user, database, max });
     async function withClient(work) {
       const client = await pool.connect();
@@ -78,6 +82,29 @@ const orms = {
       }),
     };
   },
+  async prisma(database, port) {
+    const { PrismaPg } = await import('@prisma/adapter-pg'), { PrismaClient } = await import('./generated/client.ts');
+    const db = new PrismaClient({ adapter: new PrismaPg({ host, port, user, database, max }) });
+    return {
+      sql: text => db.$executeRawUnsafe(text),
+      strict: text => db.$transaction(tx => tx.$executeRawUnsafe(text), { isolationLevel: 'Serializable' }),
+      insert: id => db.ledger.create({ data: { id } }).then(() => db.ledger.findUniqueOrThrow({ where: { id } })),
+      own: (id, hooks, last) => db.$transaction(tx => tx.ledger.create({ data: { id } }).then(last))
+        .then(() => afterCommit(hooks.committed, hooks.undone)),
+    };
+  },
+  async drizzle(database, port) {
+    const { pgTable, text } = await import('drizzle-orm/pg-core');
+    const db = (await import('drizzle-orm/node-postgres')).drizzle(new pg.Pool({ host, port, user, database, max }));
+    const ledger = pgTable('ledger', { id: text() });
+    return {
+      sql: text => db.execute(text),
+      strict: text => db.transaction(tx => tx.execute(text), { isolationLevel: 'serializable' }),
+      insert: async id => await db.insert(ledger).values({ id }),
+      own: (id, hooks, last) => db.transaction(tx => tx.insert(ledger).values({ id }).then(last))
+        .then(() => afterCommit(hooks.committed, hooks.undone)),
+    };
+  },
 };
 const open = orms[process.argv[2]];
 const orders = await open('orders', PGPORT), stock = await open('stock', PGPORT);
@@ -102,7 +129,24 @@ const steps = {
   careless: () => call('careless', 'POST'),
   direct: id => direct.insert(id),
   away: id => call(`away/${id}`, 'GET'),
+  http: async id => (await once(send(`${CCR_CALLS}/billing/charges/${id}`, { method: 'POST' }).end(), 'response'))[0]
+    .resume(),
+
+  // The handler does not wait for these two. The third fails unless it sees their rows.
+  begun: id => new Promise(begun => steps.hooked(id, () => {
+    begun();
+    return pause(200).then(() => stock.insert(id));
+  })),
+  part: id => void run(() => orders.insert(id).then(() => pause(200)).then(() => stock.insert(id))),
+  seen: id => orders.sql(`SELECT 1 / count(*) FROM ledger WHERE id LIKE '${id}%'`)
+    .then(() => stock.sql(`SELECT 1 / count(*) FROM ledger WHERE id = '${id}'`)),
+
+  // One request starts a timer that writes the rows of all requests.
+  timer: () => setInterval(() => batch.splice(0).forEach(id => orders.insert(id).catch(console.error)), 10),
+  batched: id => pause(50, batch.push(id)),
 };
+const batch = [];
+ccr.onEnded?.((outcome, id) => console.error(`${id} has ended: ${outcome}`));
 
 async function work({ query }) {
   for (const step of query.do.split(',')) await steps[step](query.id);
@@ -122,6 +166,6 @@ app.post('/stream', (request, response, next) =>
   request.resume().on('end', () => work(request).then(() => response.end(), next)));
 app.post('/late', (request, response) => {
   response.end();
-  return work(request).catch(() => console.error(`refused ${request.query.id}`));
+  return work(request).then(() => 'done', () => 'refused').then(end => console.error(`${end} ${request.query.id}`));
 });
 app.listen(PORT, host);
