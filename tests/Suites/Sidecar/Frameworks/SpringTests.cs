@@ -1,21 +1,11 @@
+using Ccr.Sidecar.Tests.Java;
+using static Ccr.Sidecar.Tests.Java.JavaProgram;
+
 namespace Ccr.Sidecar.Tests.Frameworks;
 
-/// <summary>Ccr.java, with HikariCP, JdbcTemplate, RestTemplate and Jetty.</summary>
-[Trait("Category", "Long")]
-[Needs($"javac {Jars}/postgresql.jar {Jars}/HikariCP.jar {Jars}/jetty9-server.jar")]
-[Needs($"{Jars}/spring3-jdbc.jar {Jars}/spring3-web.jar")]
-public sealed class SpringTests(Stage stage) : FrameworkTest(stage)
+/// <summary>Spring with HikariCP, JdbcTemplate, RestTemplate, and Jetty for javax.servlet.</summary>
+public abstract class SpringTest(Stage stage) : FrameworkTest(stage)
 {
-    private const string Jars = "/usr/share/java";
-
-    private static readonly string[] Libraries =
-    [
-        "postgresql", "HikariCP", "servlet-api", "commons-logging", "slf4j-api", "slf4j-nop",
-        "jetty9-http", "jetty9-io", "jetty9-security", "jetty9-server", "jetty9-servlet", "jetty9-util",
-        "spring3-aop", "spring3-beans", "spring3-context", "spring3-core", "spring3-expression", "spring3-jdbc",
-        "spring3-transaction", "spring3-web",
-    ];
-
     protected override int CommitHooks => 2;
 
     [Fact]
@@ -26,12 +16,40 @@ public sealed class SpringTests(Stage stage) : FrameworkTest(stage)
         await AssertRowsAsync(orders: "ID-after ID-before");
     }
 
+    protected static async Task<string[]> CommandAsync(ClientFolder folder, params string[] sources)
+    {
+        string[] libraries =
+        [
+            .. JavaProgram.Spring, "spring3-web", "servlet-api",
+            "jetty9-http", "jetty9-io", "jetty9-security", "jetty9-server", "jetty9-servlet", "jetty9-util",
+        ];
+        return [.. await CompileAsync(folder, libraries, sources), "app.SpringApp"];
+    }
+}
+
+[Trait("Category", "Long")]
+[Needs($"{Tools} {Jars}/jetty9-server.jar")]
+public sealed class SpringTests(Stage stage) : SpringTest(stage)
+{
+    protected override Task<string[]> PrepareAsync(ClientFolder folder) => CommandAsync(folder, "SpringApp.java");
+}
+
+/// <summary>Users of release 0.7.0 have a copy of its Ccr.java.</summary>
+[Trait("Category", "Long")]
+[Needs($"git {Tools} {Jars}/jetty9-server.jar")]
+public sealed class SpringCopyTests(Stage stage) : SpringTest(stage)
+{
     protected override async Task<string[]> PrepareAsync(ClientFolder folder)
     {
-        string path = string.Join(':', Libraries.Select(name => $"{Jars}/{name}.jar").Append("."));
-        await folder.Command("javac", "-Xlint:all,-path,-serial", "-Werror", "-cp", path, "-d", ".", "Ccr.java")
-            .RunAsync();
-        await folder.Command("javac", "-cp", path, "-d", ".", "SpringApp.java").RunAsync();
-        return ["java", "-cp", path, "app.SpringApp"];
+        string[] files =
+            ["samples/languages/frameworks/Ccr.java", "tests/Suites/Sidecar/Frameworks/apps/SpringApp.java"];
+        foreach (string file in files)
+        {
+            ProcessResult old =
+                await TestProcess.RunAsync("git", "-C", ThisBuild.RepositoryRoot, "show", $"045b0823:{file}");
+            await File.WriteAllTextAsync(folder.PathOf(Path.GetFileName(file)), old.Output);
+        }
+
+        return await CommandAsync(folder, "Ccr.java", "SpringApp.java");
     }
 }

@@ -1,6 +1,7 @@
 // The application of FrameworkTest, in Spring.
 package app;
 
+import ccr.*;
 import com.zaxxer.hikari.HikariDataSource;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -58,7 +59,7 @@ public class SpringApp extends HttpServlet {
         CONTEXT.registerBeanDefinition("manager", BeanDefinitionBuilder
             .rootBeanDefinition(DataSourceTransactionManager.class)
             .addPropertyReference("dataSource", "orders").getBeanDefinition());
-        CONTEXT.register(Ccr.class, Ccr.Middleware.class, RestTemplate.class, Listener.class);
+        CONTEXT.register(CcrConfiguration.class, RestTemplate.class, Listener.class);
         CONTEXT.register(TransactionalEventListenerFactory.class);
         CONTEXT.refresh();
         orders = new JdbcTemplate(CONTEXT.getBean("orders", DataSource.class));
@@ -66,7 +67,7 @@ public class SpringApp extends HttpServlet {
         own = new TransactionTemplate(CONTEXT.getBean(PlatformTransactionManager.class));
 
         ServletContextHandler handler = new ServletContextHandler();
-        for (Filter filter : new Filter[] {CONTEXT.getBean(Ccr.Middleware.class), new Early()}) {
+        for (Filter filter : new Filter[] {CONTEXT.getBean(JavaxFilter.class), new Early()}) {
             handler.addFilter(new FilterHolder(filter), "/*", EnumSet.of(DispatcherType.REQUEST));
         }
         handler.addServlet(SpringApp.class, "/*");
@@ -106,7 +107,7 @@ public class SpringApp extends HttpServlet {
             insert.setString(1, id);
             try {
                 Ccr.run(() -> insert.executeUpdate() + work("fail", id));
-            } catch (Ccr.TransactionError error) {
+            } catch (TransactionError error) {
                 insert.setString(1, id + (error.getCause() instanceof IllegalStateException ? "-after" : "-wrong"));
                 insert.execute();
             }
@@ -115,13 +116,11 @@ public class SpringApp extends HttpServlet {
         }
     }
 
-    static String run(String steps, String id) throws IOException {
+    static String run(String steps, String id) {
         try {
             return Ccr.run(() -> work(steps, id));
-        } catch (Ccr.TransactionError error) {
-            return error.state;
-        } catch (Exception error) {
-            throw new IOException(error);
+        } catch (TransactionError error) {
+            return error.state.name().toLowerCase();
         }
     }
 

@@ -1,0 +1,68 @@
+package ccr;
+
+import java.io.IOException;
+import javax.servlet.AsyncContext;
+import javax.servlet.Filter;
+import javax.servlet.FilterChain;
+import javax.servlet.FilterConfig;
+import javax.servlet.ServletException;
+import javax.servlet.ServletRequest;
+import javax.servlet.ServletResponse;
+import javax.servlet.http.HttpServletRequest;
+import javax.servlet.http.HttpServletRequestWrapper;
+import javax.servlet.http.HttpServletResponse;
+import org.springframework.core.Ordered;
+import org.springframework.core.annotation.Order;
+
+/** Runs a request of javax.servlet in its caller's transaction. It must be the first filter, and needs no Spring. */
+@Order(Ordered.HIGHEST_PRECEDENCE)
+public final class JavaxFilter implements Filter {
+    @Override
+    public void init(FilterConfig config) {
+        Drivers.check();
+    }
+
+    @Override
+    public void doFilter(ServletRequest in, ServletResponse out, FilterChain chain)
+            throws IOException, ServletException {
+        HttpServletRequest request = (HttpServletRequest) in;
+        HttpServletResponse response = (HttpServletResponse) out;
+        String token = request.getHeader(Ccr.HEADER);
+        if (token == null || Scope.current() != null) {
+            chain.doFilter(request, response);
+        } else if (!Requests.isToken(token)) {
+            response.sendError(HttpServletResponse.SC_BAD_REQUEST, Requests.NO_TOKEN);
+        } else {
+            if (Drivers.areCovered()) {
+                response.setHeader(Ccr.HEADER, "joined");
+            }
+            Scope scope = Scope.enter(token, request.getHeader(Requests.ID_HEADER), true);
+            try {
+                chain.doFilter(new SynchronousRequest(request), response);
+            } finally {
+                scope.exit();
+            }
+        }
+    }
+
+    /** Before Servlet 4.0 this method has no default. */
+    @Override
+    public void destroy() {
+    }
+
+    private static final class SynchronousRequest extends HttpServletRequestWrapper {
+        SynchronousRequest(HttpServletRequest request) {
+            super(request);
+        }
+
+        @Override
+        public AsyncContext startAsync() {
+            throw new IllegalStateException(Requests.NO_ASYNC);
+        }
+
+        @Override
+        public AsyncContext startAsync(ServletRequest request, ServletResponse response) {
+            return startAsync();
+        }
+    }
+}
