@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Ccr.Sidecar.Http;
 
 namespace Ccr.Sidecar;
 
@@ -7,6 +8,8 @@ internal sealed class OpenAttempts
 {
     private readonly ConcurrentDictionary<string, Attempt> _byToken = new(StringComparer.Ordinal);
     private readonly EndedAttempts _ended = new(TimeProvider.System);
+
+    public WaitingWorkers Workers { get; } = new();
 
     public Attempt? Find(string? token) => token is null ? null : _byToken.GetValueOrDefault(token);
 

@@ -84,6 +84,7 @@ internal sealed class ControlSocket(CcrRuntime ccr, OpenAttempts attempts, Contr
 
     private async Task<ControlReply> WatchAsync(string token, Stream stream, CancellationToken stop)
     {
+        attempts.Workers.NoteWatch(token);
         if (attempts.OutcomeOf(token) is not { } outcome)
         {
             return new(ControlReply.Unknown) { Error = "No running or recent request has this token." };

@@ -157,7 +157,9 @@ internal sealed class ServingRelay(CcrRuntime ccr, OpenAttempts attempts, Progra
         request.Headers.Add(HttpMessages.TokenHeader, attempt.Token);
         try
         {
-            return await HttpMessages.SendAsync(_client, request, cancellation);
+            return await attempts.Workers.SendAsync(
+                request.Headers.GetValues(HttpMessages.IdHeader).Last(), attempt,
+                stop => HttpMessages.SendAsync(_client, request, stop), cancellation);
         }
         catch (Exception e) when (IsLoss(e))
         {
