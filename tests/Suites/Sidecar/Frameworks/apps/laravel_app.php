@@ -2,21 +2,59 @@
 
 // The application of FrameworkTest, in Laravel.
 
-use App\Providers\{Ccr, CcrException, CcrServiceProvider};
+use Ccr\{Ccr, TransactionException};
 use Illuminate\Contracts;
 use Illuminate\Database\Eloquent\Model;
 use Illuminate\Foundation;
 use Illuminate\Http\Request;
-use Illuminate\Support\Facades\{DB, Facade, Http, Route};
+use Illuminate\Support\Facades\{DB, Facade, Http, Queue, Route};
 
 require 'Illuminate/autoload.php';
 require 'GuzzleHttp/autoload.php';
-require 'CcrServiceProvider.php';
+
+// ReleasedLaravelTests has the file of release 0.7.0 instead of the package.
+define('IS_RELEASED', file_exists('CcrServiceProvider.php'));
+require IS_RELEASED ? 'CcrServiceProvider.php' : 'vendor/autoload.php';
+if (IS_RELEASED) {
+    class_alias(App\Providers\Ccr::class, Ccr::class);
+}
 
 class Entry extends Model
 {
     public $timestamps = false, $incrementing = false;
     protected $table = 'ledger', $guarded = [];
+}
+
+class Receipt implements Contracts\Queue\ShouldQueue
+{
+    use Illuminate\Bus\Queueable, Foundation\Bus\Dispatchable;
+
+    public function __construct(public string $id)
+    {
+    }
+}
+
+class UniqueReceipt extends Receipt implements Contracts\Queue\ShouldBeUnique
+{
+    public function uniqueId(): string
+    {
+        return $this->id;
+    }
+}
+
+/** A queue outside the database, as that of Redis. */
+class Broker extends Illuminate\Queue\NullQueue implements Illuminate\Queue\Connectors\ConnectorInterface
+{
+    public function connect(array $config)
+    {
+        return $this;
+    }
+
+    public function push($job, $data = '', $queue = null)
+    {
+        $payload = $this->createPayload($job, 'default');
+        return $this->enqueueUsing($job, $payload, $queue, null, fn () => say("queued $job->id"));
+    }
 }
 
 class Early
@@ -30,7 +68,9 @@ class Early
 class Kernel extends Foundation\Http\Kernel
 {
     protected $middleware = [Early::class];
-    protected $bootstrappers = [Foundation\Bootstrap\BootProviders::class];
+    protected $bootstrappers = [
+        Foundation\Bootstrap\RegisterProviders::class, Foundation\Bootstrap\BootProviders::class,
+    ];
 }
 
 function say(string $line): void
@@ -58,7 +98,26 @@ function step(string $step, string $id): void
         'direct' => Entry::on('direct')->create(['id' => $id]),
         'reconnect' => [Entry::count(), DB::reconnect()],
         'away' => Http::get("$billing/away/$id")->throw(),
+        'job' => Receipt::dispatch($id),
+        'unique' => DB::transaction(function () use ($id) {
+            UniqueReceipt::dispatch($id)->afterCommit();
+        }),
+        'table' => [table($id, 'commit'), table($id, 'rollBack'), Receipt::dispatch($id)->onConnection('table')],
+        'duplicate' => array_map(fn ($one) => Entry::createOrFirst(['id' => $one]), [$id, $id, "$id-next"]),
+        'drivers' => [
+            (new PDO('pgsql:host=127.0.0.1;dbname=orders;user=ccr'))->exec("INSERT INTO ledger VALUES ('$id')"),
+            pg_query(pg_connect('host=127.0.0.1 dbname=stock user=ccr'), "INSERT INTO ledger VALUES ('$id')"),
+        ],
+        'watched' => Ccr::onEnded(fn ($outcome) => say("ended $id $outcome->value")),
+        'exit' => [header('Content-Length: 0'), exit()],
     };
+}
+
+function table(string $id, string $end): void
+{
+    DB::beginTransaction();
+    Receipt::dispatch($id)->onConnection('table')->afterCommit();
+    DB::$end();
 }
 
 function work(): void
@@ -69,6 +128,17 @@ function work(): void
 $sidecar = ['driver' => 'pgsql', 'host' => '127.0.0.1', 'port' => getenv('PGPORT'), 'username' => 'ccr'];
 $app = new Foundation\Application(__DIR__);
 $app->instance('config', new Illuminate\Config\Repository([
+    'app' => ['providers' => [
+        Illuminate\Database\DatabaseServiceProvider::class, Illuminate\Filesystem\FilesystemServiceProvider::class,
+        Illuminate\View\ViewServiceProvider::class, Illuminate\Cache\CacheServiceProvider::class,
+        Illuminate\Bus\BusServiceProvider::class, Illuminate\Queue\QueueServiceProvider::class,
+        ...(IS_RELEASED ? [App\Providers\CcrServiceProvider::class] : []),
+    ]],
+    'cache' => ['default' => 'file', 'stores' => ['file' => ['driver' => 'file', 'path' => __DIR__ . '/cache']]],
+    'queue' => ['default' => 'broker', 'connections' => [
+        'broker' => ['driver' => 'broker'],
+        'table' => ['driver' => 'database', 'table' => 'jobs', 'queue' => 'default'],
+    ]],
     'database' => ['default' => 'orders', 'connections' => [
         'orders' => ['database' => 'orders'] + $sidecar,
         'stock' => ['database' => 'stock'] + $sidecar,
@@ -81,10 +151,7 @@ $app['env'] = 'production';
 $app->singleton(Contracts\Http\Kernel::class, Kernel::class);
 $app->singleton(Contracts\Debug\ExceptionHandler::class, Foundation\Exceptions\Handler::class);
 Facade::setFacadeApplication($app);
-$app->register(Illuminate\Database\DatabaseServiceProvider::class);
-$app->register(Illuminate\Filesystem\FilesystemServiceProvider::class);
-$app->register(Illuminate\View\ViewServiceProvider::class);
-$app->register(CcrServiceProvider::class);
+$app->booted(fn () => Queue::addConnector('broker', fn () => new Broker()));
 
 Route::post('work', fn () => response((string) work(), (int) request('status')));
 Route::post('run', function () {
@@ -92,15 +159,21 @@ Route::post('run', function () {
     try {
         Ccr::run('work');
         return 'committed';
-    } catch (CcrException $error) {
-        return $error->state;
+    } catch (TransactionException $error) {
+        return $error->state->value;
     } finally {
         Entry::create(['id' => request('id') . '-after']);
     }
 });
 Route::post('stream', fn () => response()->stream('work'));
 Route::post('late', function () use ($app) {
-    $app->terminating(fn () => rescue('work', fn () => say('refused ' . request('id'))));
+    $app->terminating(function () {
+        // The work begins once the test has made the file ID.
+        $id = request('id');
+        for (flush(); !file_exists($id); usleep(10_000));
+        say("begun $id");
+        rescue(fn () => [work(), say("written $id")], fn () => say("refused $id"));
+    });
 });
 
 $kernel = $app->make(Contracts\Http\Kernel::class);
