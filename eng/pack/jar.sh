@@ -24,7 +24,8 @@ JARS
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-javac --release 17 -g -encoding UTF-8 -proc:none -Xlint:all,-path -Werror -cp "$path" -d "$work/jar" "$source"/ccr/*.java
+javac --release 17 -g -encoding UTF-8 -proc:none -Xlint:all,-path -Werror -cp "$path" \
+  -d "$work/jar" "$source"/ccr/*.java
 cp -R "$source/META-INF" "$work/jar"
 cp LICENSE "$source/README.md" "$work/jar/META-INF"
 maven=$work/jar/META-INF/maven/ccr/ccr-client

@@ -213,17 +213,6 @@ public abstract class FrameworkTest(Stage stage) : StageTest(stage)
     protected static HttpRequestMessage Request(string path, string steps, HttpStatusCode status, string id) =>
         new(HttpMethod.Post, $"{path}?id={id}&do={steps}&status={(int)status}");
 
-    /// <summary>For the frameworks that keep a request's transaction after its response.</summary>
-    protected async Task AssertLateWorkFailsAsync()
-    {
-        using ProgramTransaction transaction = await BeginAsync();
-        await PostAsync(transaction, "late", "write");
-        await UntilAsync("the work fails", () => Logged($"refused {Id}") == 1);
-        await EndAsync(transaction, commits: true);
-
-        await AssertRowsAsync();
-    }
-
     /// <summary>For the frameworks whose connections can open again.</summary>
     protected async Task AssertReconnectionJoinsAsync()
     {

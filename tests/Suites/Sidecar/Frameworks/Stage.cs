@@ -74,7 +74,8 @@ public sealed class Stage : IAsyncLifetime
             "billing", Servers.Setting("accounts"), "Ccr:ServeAs=billing", $"Sidecar:Program={_billing.Urls.First()}");
         Sidecar = await SidecarProcess.StartAsync(
             "app", Servers.Setting("orders"), Servers.Setting("stock"), Servers.Setting(Database),
-            $"Ccr:Services:billing={_billingSidecar.Url}", "Ccr:ServeAs=app", $"Sidecar:Program=http://127.0.0.1:{Port}");
+            $"Ccr:Services:billing={_billingSidecar.Url}", "Ccr:ServeAs=app",
+            $"Sidecar:Program=http://127.0.0.1:{Port}");
         Caller = await SidecarProcess.StartAsync(
             "shop", Servers.Setting("accounts"), $"Ccr:Services:app={Sidecar.Url}");
     }
@@ -89,8 +90,7 @@ public sealed class Stage : IAsyncLifetime
 
         RemoveProgram();
         await Servers.Second.ExecuteAsync("DROP SCHEMA public CASCADE; CREATE SCHEMA public", Database);
-        string[] sources = ["samples/languages/frameworks", "tests/Suites/Sidecar/Frameworks/apps"];
-        _folder = new([.. sources.Where(source => Directory.Exists(Path.Combine(ThisBuild.RepositoryRoot, source)))]);
+        _folder = new("tests/Suites/Sidecar/Frameworks/apps");
         _start = await prepare(_folder);
         await StartProgramAsync();
         _name = name;

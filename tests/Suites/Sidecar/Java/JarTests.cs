@@ -72,7 +72,8 @@ public sealed class JarTests(Servers servers, JarPrograms programs) : SidecarTes
         ProcessResult result = await RunAsync([.. await programs.SpringAsync(), name, Id]);
 
         Assert.Equal("hook after attempt 2\nbalance 90\n", result.Output);
-        Assert.Equal("90", await Servers.First.ScalarAsync($"SELECT balance FROM balances WHERE id = '{Id}'", "orders"));
+        Assert.Equal(
+            "90", await Servers.First.ScalarAsync($"SELECT balance FROM balances WHERE id = '{Id}'", "orders"));
     }
 
     [Theory]
