@@ -5,20 +5,45 @@ using Ccr.Demo;
 
 namespace Ccr.Sidecar.Tests;
 
-/// <summary>The guide's commands work, and its code is that of the recipes.</summary>
+/// <summary>The guide's commands work, and its code is that of the samples.</summary>
 [Trait("Category", "Integration")]
 public sealed class GuideTests
 {
     private const string Guide = "docs/sidecar/LANGUAGES.md";
 
     [Fact]
-    public void The_code_is_taken_from_the_recipes()
+    public void The_code_is_taken_from_the_samples()
     {
         var pieces = ManualPage.PiecesOf(Guide).Where(piece => piece.Language is "js" or "python").ToArray();
 
         Assert.NotEmpty(pieces);
         Assert.All(pieces, piece => Assert.Contains(
             string.Join('\n', piece.Lines), ManualPage.Read(piece.SetUp["from ".Length..]), StringComparison.Ordinal));
+    }
+
+    /// <summary>Under root, nobody runs it, with a copy of the sidecar that this user can read.</summary>
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task The_trial_needs_no_root_and_keeps_only_the_first_sale()
+    {
+        using ClientFolder folder = new(sources: []);
+        await TestProcess.RunAsync("cp", "-RL", Path.GetDirectoryName(SidecarProcess.Program)!, folder.PathOf("bin"));
+        string script = $"""
+            trap 'kill $(jobs -p) 2>&- || true; pg_ctl stop -D trial -m immediate >&- 2>&- || true' EXIT
+            export PATH=$PWD/bin:$PATH HOME=$PWD TMPDIR=$PWD Sidecar__PostgreSql={KeptPort.Take()}
+            {Piece("initdb").Replace("=5499", $"={KeptPort.Take()}")}
+            """;
+        string[] words = ["bash", "-ec", script];
+        if (Environment.IsPrivilegedProcess)
+        {
+            await TestProcess.RunAsync("chown", "-R", "65534", folder.PathOf(""));
+            words = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", .. words];
+        }
+
+        ProcessResult result = await folder.Command(words).RunAsync();
+
+        Assert.Contains("duplicate key", result.Error);
+        Assert.Equal(["1"], result.Output.Split('\n').Where(line => line is "1" or "2"));
     }
 
     /// <summary>The test stands for systemd. The packaging tests run all commands under a real one.</summary>
