@@ -9,7 +9,7 @@ internal sealed class EndedAttempts(TimeProvider time)
     private readonly Dictionary<string, Task<ControlReply>> _byToken = new(StringComparer.Ordinal);
     private readonly Queue<(string Token, long Ended)> _inOrder = [];
 
-    /// <summary>The error for work that has come late. It is null after a commit, because the work is ordinary.</summary>
+    /// <summary>The error for late work. It is null after a commit, because the work is then ordinary.</summary>
     public static string? RefusalAfter(ControlReply outcome) => outcome.State switch
     {
         ControlReply.Committed => null,

@@ -52,7 +52,8 @@ public sealed class VendureTests(Stage stage) : RealApplicationTest(stage)
         _session ??= await SetUpAsync();
         string words = $"languageCode: en, name: \"{name}\"";
         JsonNode product = await MutateAsync(
-            transaction, $$"""createProduct(input: {translations: [{ {{words}}, slug: "{{name}}", description: ""}]})""");
+            transaction,
+            $$"""createProduct(input: {translations: [{ {{words}}, slug: "{{name}}", description: ""}]})""");
         await MutateAsync(transaction, $$"""
             createProductVariants(input: [{
                 productId: {{product["id"]}}, sku: "{{name}}", price: 100, stockOnHand: 5, translations: [{ {{words}} }]

@@ -100,7 +100,8 @@ public sealed class LateWorkTests(Chain chain, ITestOutputHelper output) : Chain
         async Task<string> CopyAsync()
         {
             await QueryAsync(driver, joinsLate ? JoinOf(Billing.Tokens.Last()) : "ROLLBACK");
-            return await driver.SendAsync([.. Extended("INSERT INTO ledger SELECT id || '-copy' FROM ledger"), .. Sync]);
+            return await driver.SendAsync(
+                [.. Extended("INSERT INTO ledger SELECT id || '-copy' FROM ledger"), .. Sync]);
         }
     }
 
