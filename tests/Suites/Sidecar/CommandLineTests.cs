@@ -79,6 +79,10 @@ public sealed class CommandLineTests(Servers servers) : SidecarTest(servers)
     [InlineData(2, "Set Ccr:Application", "--Ocr:Language=en")]
     [InlineData(2, "must differ", "--Sidecar:Listen=http://*:8080", "--Sidecar:Program=http://localhost:8080")]
     [InlineData(2, "only PostgreSQL and HTTP", "--Sidecar:MySql=3307")]
+    [InlineData(2, "Set Sidecar:Replicas:r:Primary", "--Sidecar:Replicas:r:Connection=Host=b")]
+    [InlineData(2, "must name one server", "--Sidecar:Replicas:r:Primary=orders")]
+    [InlineData(2, "must be a name in Ccr:Databases", "--Ccr:Application=a", "--Sidecar:Replicas:r:Primary=other",
+        "--Sidecar:Replicas:r:Connection=Host=b")]
     [InlineData(2, "such as http://", "--Sidecar:Health=http://example:80")]
     [InlineData(2, "needs all of", "--Ccr:Application=a", "--Ccr:ServeAs=a")]
     [InlineData(2, "no MySQL", "--Ccr:Application=a", "--Ccr:Databases:d:Kind=mysql", "--ConnectionStrings:d=Port=1")]

@@ -31,6 +31,7 @@ internal static class SidecarHost
           Sidecar:Listen                 where callers reach the service, such as http://*:8080
           Sidecar:Program                the service's own address, such as http://127.0.0.1:8000
           Sidecar:Health                 an address for /live, /ready, /health and /metrics
+          Sidecar:Replicas:NAME          a standby: its Primary in Ccr:Databases, and its Connection, such as Host=b
 
         With the variable OTEL_EXPORTER_OTLP_ENDPOINT, it sends its spans to that collector.
 

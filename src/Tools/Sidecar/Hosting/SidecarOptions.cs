@@ -3,6 +3,7 @@ using System.Net;
 using System.Text;
 using Ccr.Client.Settings;
 using Ccr.Protocol;
+using Ccr.Sidecar.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Configuration;
 using Npgsql;
@@ -16,8 +17,10 @@ namespace Ccr.Sidecar;
 /// <param name="Listen">Where callers reach the service.</param>
 /// <param name="Program">The address of the service's program.</param>
 /// <param name="Health">Where the probes and the metrics are.</param>
+/// <param name="Replicas">The standbys for ordinary sessions.</param>
 internal sealed record SidecarOptions(
-    string Control, int PostgreSql, int Calls, string? Listen, Uri? Program, string? Health)
+    string Control, int PostgreSql, int Calls, string? Listen, Uri? Program, string? Health,
+    IReadOnlyList<ReplicaOptions> Replicas)
 {
     public const string Section = "Sidecar";
 
@@ -25,7 +28,10 @@ internal sealed record SidecarOptions(
     private const int SocketPathBytes = 103;
 
     private static readonly string[] Names =
-        [nameof(Control), nameof(PostgreSql), nameof(Calls), nameof(Listen), nameof(Program), nameof(Health)];
+    [
+        nameof(Control), nameof(PostgreSql), nameof(Calls), nameof(Listen), nameof(Program), nameof(Health),
+        nameof(Replicas),
+    ];
 
     private static readonly string[] NamesOfCcr = ["Application", "Databases", "ServeAs", "Services"];
 
@@ -44,7 +50,10 @@ internal sealed record SidecarOptions(
                 setting.Key.ToUpperInvariant() is "MYSQL" or "MARIADB" or "GRPC"
                     ? $"{setting.Path} is not supported. The sidecar has only PostgreSQL and HTTP."
                     : SettingShape.NoSetting(setting.Path, Names));
-            Require(!setting.GetChildren().Any(), $"{setting.Path} must be a single value.");
+            bool isList = setting.Key.Equals(nameof(Replicas), StringComparison.OrdinalIgnoreCase);
+            Require(
+                isList ? string.IsNullOrEmpty(setting.Value) : !setting.GetChildren().Any(),
+                $"{setting.Path} must {(isList ? "have a section for each standby" : "be a single value")}.");
         }
 
         string control = Text(section, nameof(Control)) ?? DefaultControl;
@@ -63,7 +72,8 @@ internal sealed record SidecarOptions(
             $"{Section}:Program must differ from {Section}:Listen, or the sidecar would send requests to itself.");
         return new(
             control, Port(section, nameof(PostgreSql), 5433), Port(section, nameof(Calls), 3500),
-            listen, address, Url(section, nameof(Health)));
+            listen, address, Url(section, nameof(Health)),
+            [.. section.GetSection(nameof(Replicas)).GetChildren().Select(ReplicaOptions.Read)]);
     }
 
     /// <summary>Checks the section "Ccr" for what a sidecar needs, and for what it cannot do.</summary>
@@ -76,6 +86,16 @@ internal sealed record SidecarOptions(
         Require(
             ccr.Settings.ServeAs is null == Listen is null && Listen is null == Program is null,
             $"A service needs all of Ccr:ServeAs, {Section}:Listen and {Section}:Program.");
+        foreach (ReplicaOptions replica in Replicas)
+        {
+            Require(
+                ccr.Databases.ContainsKey(replica.Primary),
+                $"{Section}:Replicas:{replica.Name}:Primary must be a name in Ccr:Databases.");
+            Require(
+                !ccr.Databases.ContainsKey(replica.Name),
+                $"Ccr:Databases has the name {replica.Name} too. Keep a standby only in {Section}:Replicas.");
+        }
+
         foreach (Resources.Xa.XaDatabase database in ccr.Databases.Values)
         {
             Require(

@@ -37,7 +37,7 @@ internal sealed class SidecarService(IServiceProvider services, SidecarOptions o
         options.Check(ccr.Setup);
         NpgsqlNames.Sidecar.Require(typeof(NpgsqlConnection).Assembly);
         await RemoveOldSocketAsync(cancellationToken);
-        SocketListener drivers = Own(new SocketListener(new DriverPort(ccr, _attempts), _logger));
+        SocketListener drivers = Own(new SocketListener(new DriverPort(ccr, _attempts, options.Replicas), _logger));
         drivers.ListenOnLoopback(options.PostgreSql, "Sidecar:PostgreSql");
         _ports.Enqueue(("Sidecar:PostgreSql", () => drivers.Connections.IsFull));
         if (options.Health is { } health)

@@ -8,7 +8,7 @@ namespace Ccr.Sidecar.PostgreSql;
 internal sealed class DeferredTriggers(XaBranch branch, SharedSession shared) : IDeferredTriggers
 {
     public bool HasDeferredTriggers => shared.Writes.Conflict is not null
-        || (shared.Writes.First is { } first && WriteSettings.Difference(first, shared.User!.Settings) is not null);
+        || (shared.Writes.First is { } first && WriteSettings.Difference(first, shared.User!.Current) is not null);
 
     public async ValueTask PrepareTriggersAsync(CancellationToken cancel)
     {

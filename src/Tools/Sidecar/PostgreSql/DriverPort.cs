@@ -3,14 +3,21 @@ using System.Data;
 using System.Data.Common;
 using System.Security.Cryptography;
 using Ccr.Protocol;
+using Ccr.Sidecar.Hosting;
 
 namespace Ccr.Sidecar;
 
 /// <summary>The port for PostgreSQL's drivers. A connection's user is a token, or a user of the server.</summary>
-internal sealed class DriverPort(CcrRuntime ccr, OpenAttempts attempts) : IConnectionHandler
+internal sealed class DriverPort(CcrRuntime ccr, OpenAttempts attempts, IEnumerable<ReplicaOptions> replicas)
+    : IConnectionHandler
 {
     private readonly ConcurrentDictionary<long, Func<CancellationToken, Task>> _cancelByKey = [];
-    private readonly ServerAddress[] _servers = [.. ccr.Setup.Databases.Values.Select(one => new ServerAddress(one))];
+    private readonly ServerAddress[] _servers =
+    [
+        .. ccr.Setup.Databases.Values.Select(one => new ServerAddress(one)),
+        .. replicas.Select(one => new ServerAddress(ccr.Setup.Databases[one.Primary], one)),
+    ];
+
     private int _pooled;
 
     public ReadOnlyMemory<byte> Overloaded { get; } = Fatal(
@@ -104,7 +111,7 @@ internal sealed class DriverPort(CcrRuntime ccr, OpenAttempts attempts) : IConne
             string[] names = [.. _servers.Select(one => one.Name)];
             ArgumentException error = new(NearestWord.Sentence(
                 $"There is no database '{asked}'", asked, names,
-                $"use a name in Ccr:Databases ({string.Join(", ", names)})."));
+                $"use a name in Ccr:Databases or Sidecar:Replicas ({string.Join(", ", names)})."));
             attempt?.LastError = error;
             return Fatal("3D000", error.Message);
         }
@@ -112,33 +119,42 @@ internal sealed class DriverPort(CcrRuntime ccr, OpenAttempts attempts) : IConne
         using MemoryBudget.Share memory = MemoryBudget.OfProcess.NewShare();
         return attempt is null
             ? await ServePooledAsync(program, login, server, memory, connection)
-            : await ServeTokenAsync(program, login, server.Name, attempt, memory, connection);
+            : await ServeTokenAsync(program, login, server, attempt, memory, connection);
     }
 
-    /// <summary>A name in Ccr:Databases, or else the name that exactly one of those has on its server.</summary>
+    /// <summary>A configured name, or else the name that exactly one of Ccr:Databases has on its server.</summary>
     private ServerAddress? Find(string name) =>
-        ccr.Setup.Databases.GetValueOrDefault(name) is { } known ? Array.Find(_servers, one => one.Name == known.Name)
-        : Array.FindAll(_servers, one => name == "" || one.Database == name) is [var only] ? only
-        : null;
+        Array.Find(_servers, one => one.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
+        ?? (Array.FindAll(_servers, one => !one.IsReplica && (name == "" || one.Database == name)) is [var only]
+            ? only
+            : null);
 
     private async Task<MessageBuffer?> ServePooledAsync(
         Wire program, StartupMessage.Login login, ServerAddress server, MemoryBudget.Share memory,
         PortConnections.Connection connection)
     {
+        if (server.Rules.Impossible is { } setting)
+        {
+            return Fatal("28000", $"The connection string of {server.Name} has {setting}, which the sidecar cannot "
+                + "apply to a session whose login it only passes on. Use SSL Mode=VerifyFull instead, or connect with "
+                + "the transaction's token as the user name.");
+        }
+
         HomeSession home;
         try
         {
-            home = await HomeSession.ConnectAsync(server, connection.Stop);
+            home = await HomeSession.ConnectAsync(server, login, connection.Stop);
         }
         catch (Exception e) when (!connection.Stop.IsCancellationRequested)
         {
-            string why = e is OperationCanceledException ? "It has not answered in time." : e.Message;
+            string why =
+                e is OperationCanceledException or TimeoutException ? "It has not answered in time." : e.Message;
             return Fatal("08001", $"The server of {server.Name} cannot be reached: {why}");
         }
 
         await using (home)
         {
-            if (!await home.LogInAsync(program, login, connection.Stop))
+            if (!await home.LogInAsync(program, connection.Stop))
             {
                 return null;
             }
@@ -156,7 +172,8 @@ internal sealed class DriverPort(CcrRuntime ccr, OpenAttempts attempts) : IConne
                 PooledConnection pooled = new(ccr, attempts, server, login.User, program, home);
                 _cancelByKey[key] = pooled.CancelAsync;
                 SharedSession own = new(IsolationLevel.ReadCommitted, home.Parameters, hasPooler: false);
-                SessionMachine machine = SessionMachine.AtHome(new(own, login.Settings, key, memory));
+                SessionMachine machine = SessionMachine.AtHome(
+                    new(own, login.Settings, key, memory, server.Routines) { IsOfReplica = server.IsReplica });
                 if (login.Token != "")
                 {
                     machine.JoinAtLogin(login.Token);
@@ -173,7 +190,7 @@ internal sealed class DriverPort(CcrRuntime ccr, OpenAttempts attempts) : IConne
     }
 
     private async Task<MessageBuffer?> ServeTokenAsync(
-        Wire program, StartupMessage.Login login, string database, Attempt attempt, MemoryBudget.Share memory,
+        Wire program, StartupMessage.Login login, ServerAddress server, Attempt attempt, MemoryBudget.Share memory,
         PortConnections.Connection connection)
     {
         (SessionMachine? machine, long key) = (null, 0);
@@ -184,8 +201,12 @@ internal sealed class DriverPort(CcrRuntime ccr, OpenAttempts attempts) : IConne
             {
                 try
                 {
-                    LentSession session = await LentSession.OpenAsync(ccr, database, attempt.Closing);
-                    machine = new(new(session.Shared, login.Settings, key = NewCancelKey(session.ProcessId), memory));
+                    LentSession session = await LentSession.OpenAsync(ccr, server.Primary, attempt.Closing);
+                    key = NewCancelKey(session.ProcessId);
+                    machine = new(new(session.Shared, login.Settings, key, memory, server.Routines)
+                    {
+                        IsOfReplica = server.IsReplica,
+                    });
                 }
                 catch (Exception e) when (e is not OperationCanceledException)
                 {
@@ -193,7 +214,7 @@ internal sealed class DriverPort(CcrRuntime ccr, OpenAttempts attempts) : IConne
                     throw;
                 }
 
-                SessionRelay relay = new(ccr, database, program, machine, attempt);
+                SessionRelay relay = new(ccr, server.Primary, program, machine, attempt);
                 _cancelByKey[key] = _ => relay.CancelAsync();
                 await relay.RunAsync();
             });

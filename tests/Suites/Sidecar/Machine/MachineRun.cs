@@ -1,5 +1,6 @@
 using System.Data;
 using System.Runtime.InteropServices;
+using Ccr.Sidecar.PostgreSql.Machine;
 
 namespace Ccr.Sidecar.Tests;
 
@@ -9,7 +10,7 @@ internal sealed class MachineRun(Random random, byte[] script, ModelServer serve
     private readonly List<byte> _unread = [], _received = [];
     private int _sent;
 
-    public SessionMachine Machine { get; } = NewMachine(session);
+    public SessionMachine Machine { get; } = NewMachine(session, knowsCatalog: random.Next(2) == 0);
 
     /// <summary>What the program has got after its greeting, without notices.</summary>
     public List<string> Responses =>
@@ -19,11 +20,18 @@ internal sealed class MachineRun(Random random, byte[] script, ModelServer serve
         new(IsolationLevel.ReadCommitted, new Dictionary<string, string>(), hasPooler: false);
 
     /// <summary>A machine that has its turn.</summary>
-    public static SessionMachine NewMachine(SharedSession? session = null, long memory = int.MaxValue)
+    public static SessionMachine NewMachine(
+        SharedSession? session = null, long memory = int.MaxValue, bool knowsCatalog = true)
     {
         session ??= NewSession();
+        RoutineCatalog routines = new(new StoppedClock());
+        if (knowsCatalog)
+        {
+            routines.Set(RoutineSettings.None, at: 0, ["end_standard_strings"]);
+        }
+
         SessionMachine machine =
-            new(new(session, new Dictionary<string, string>(), 1, new MemoryBudget(memory).NewShare()));
+            new(new(session, new Dictionary<string, string>(), 1, new MemoryBudget(memory).NewShare(), routines));
         machine.TakeTurn(session);
         return machine;
     }
@@ -88,5 +96,10 @@ internal sealed class MachineRun(Random random, byte[] script, ModelServer serve
                 _received.AddRange(Machine.ToProgram.Take().Span);
                 return count;
         }
+    }
+
+    private sealed class StoppedClock : TimeProvider
+    {
+        public override long GetTimestamp() => 0;
     }
 }

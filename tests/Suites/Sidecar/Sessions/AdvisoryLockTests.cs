@@ -98,6 +98,29 @@ public sealed class AdvisoryLockTests(Servers servers) : SidecarTest(servers)
         Assert.Equal("committed", (await transaction.SendAsync("commit")).State);
     }
 
+    [Theory]
+    [InlineData("pg_advisory_lock(-7)", "pg_advisory_xact_lock(-7)", true)]
+    [InlineData("pg_advisory_lock(hashtext('a'))", "pg_try_advisory_lock(hashtext($1)) AS taken", true)]
+    [InlineData("pg_advisory_lock_shared(-1, 1)", "pg_catalog.pg_advisory_lock(-1, length($1))", true)]
+    [InlineData("pg_advisory_lock(hashtext('b'))", "pg_advisory_xact_lock(hashtext($1))", false)]
+    [InlineData("pg_advisory_lock_shared(-8)", "pg_advisory_xact_lock_shared(-8)", false)]
+    public async Task A_lock_of_the_connections_own_session_is_refused_at_once(string held, string asked, bool meets)
+    {
+        using RawDriver driver =
+            await RawDriver.OpenAsync(Shop.PostgreSqlPort, Startup("user\0ccr\0database\0orders\0"));
+        using ProgramTransaction transaction = await ProgramTransaction.BeginAsync(Shop);
+        await driver.QueryAsync($"SELECT {held}");
+        await driver.QueryAsync($"SET ccr_transaction = '{transaction.Reply.Token}'");
+
+        string response = await driver.SendAsync(asked.Contains('$', StringComparison.Ordinal)
+            ? [.. SessionScript.Call($"SELECT {asked}", "a"), .. Sync]
+            : Query($"SELECT {asked}"));
+
+        Assert.EndsWith(meets ? "E:0A000 Z:I" : "C:SELECT 1 Z:I", response, StringComparison.Ordinal);
+        ControlReply reply = await transaction.SendAsync("commit");
+        Assert.Contains(meets ? "before it joined" : "committed", reply.Error ?? reply.State, StringComparison.Ordinal);
+    }
+
     private async Task<bool> IsFreeAsync(string database, string key) => "true" == await Servers.ServerOf(database)
         .ScalarAsync($"SELECT pg_try_advisory_xact_lock({key})::text", database);
 }

@@ -13,6 +13,22 @@ public sealed class DifferentialTests(Servers servers) : SidecarTest(servers)
 {
     private const int Sessions = 60, Exchanges = 60;
 
+    /// <summary>The functions make lasting and local settings. The view hides a call.</summary>
+    private const string Schema = """
+        CREATE SCHEMA acme; CREATE TABLE public.facts (id text, n int, state text);
+        CREATE FUNCTION public.keep(name text, value text) RETURNS text RETURN CASE name
+            WHEN 'app.tenant' THEN set_config('app.tenant', value, false)
+            WHEN 'role' THEN set_config('role', value, false)
+            WHEN 'search_path' THEN set_config('search_path', value, false) END;
+        CREATE FUNCTION public.lend(name text, value text) RETURNS text RETURN CASE name
+            WHEN 'app.tenant' THEN set_config('app.tenant', value, true)
+            WHEN 'role' THEN set_config('role', value, true)
+            WHEN 'TimeZone' THEN set_config('TimeZone', value, true) END;
+        CREATE FUNCTION public.mark() RETURNS text RETURN set_config('TimeZone', 'America/Lima', true);
+        CREATE VIEW public.marking AS SELECT public.mark();
+        GRANT ALL ON SCHEMA acme TO PUBLIC; GRANT ALL ON public.facts, public.marking TO PUBLIC
+        """;
+
     private readonly StringBuilder _sent = new();
 
     [Fact]
@@ -22,9 +38,7 @@ public sealed class DifferentialTests(Servers servers) : SidecarTest(servers)
         await Servers.First.ExecuteAsync("CREATE ROLE limited; CREATE ROLE other");
         foreach (string database in (string[])["orders", "plain"])
         {
-            await Servers.First.ExecuteAsync(
-                "CREATE SCHEMA acme; CREATE TABLE public.facts (id text, n int, state text); "
-                + "GRANT ALL ON SCHEMA acme TO PUBLIC; GRANT ALL ON public.facts TO PUBLIC", database);
+            await Servers.First.ExecuteAsync(Schema, database);
         }
 
         for (int seed = 1; seed <= Sessions; seed++)

@@ -87,7 +87,7 @@ internal sealed class SessionScript(Random random, int connection, string id, bo
 
     public byte[] Single(string sql) => random.Next(2) == 0 ? Query(sql) : [.. Extended(sql), .. Sync];
 
-    private static byte[] Call(string sql, params string[] values) =>
+    public static byte[] Call(string sql, params string[] values) =>
     [
         .. Message('P', $"\0{sql}\0\0\0"),
         .. Message('B', $"\0\0\0\0\0{(char)values.Length}"
@@ -118,6 +118,8 @@ internal sealed class SessionScript(Random random, int connection, string id, bo
         return Pick(
             $"SET {name} = {value}", $"SET {name} = {value}", $"SET LOCAL {name} = {value}",
             Pick($"RESET {name}", $"SET {name} TO DEFAULT", _resetsAll ? "RESET ALL" : $"SET LOCAL {name} TO DEFAULT"),
-            $"SELECT set_config('{name}', {value}, {Pick("true", "false")})", Insert, Insert, $"SELECT {State}");
+            $"SELECT set_config('{name}', {value}, {Pick("true", "false")})",
+            Pick($"SELECT public.{Pick("keep", "lend")}('{name}', {value})", "SELECT * FROM public.marking"),
+            Insert, Insert, $"SELECT {State}");
     }
 }

@@ -18,12 +18,12 @@ internal sealed class RawDriver : IDisposable
             transaction.Reply.Port!.Value,
             Frontend.Startup($"user\0{transaction.Reply.Token}\0database\0{database}\0{more}"));
 
-    public static async Task<RawDriver> OpenAsync(int port, byte[] startup)
+    public static async Task<RawDriver> OpenAsync(int port, byte[] startup, char until = 'Z')
     {
         RawDriver driver = new();
         await driver._socket.ConnectAsync(IPAddress.Loopback, port);
         await driver._socket.SendAsync(startup);
-        driver.Greeting = await driver.ReadAsync('Z');
+        driver.Greeting = await driver.ReadAsync(until);
         return driver;
     }
 

@@ -4,7 +4,7 @@ namespace Ccr.Sidecar.PostgreSql.Machine;
 
 /// <summary>
 /// The savepoint that stands for a connection's transaction, and the program's savepoints in it. Each has the settings
-/// at its time. Outside BEGIN the transaction is implicit, and lasts for one Query or until the next Sync.
+/// at its time.
 /// </summary>
 internal sealed class Savepoints
 {
@@ -12,21 +12,8 @@ internal sealed class Savepoints
 
     public bool IsOpen => _all.Count > 0;
 
-    /// <summary>True between the driver's own BEGIN and its end.</summary>
-    public bool IsExplicit { get; set; }
-
-    public bool IsImplicit => IsOpen && !IsExplicit;
-
     /// <summary>True if the program has set a savepoint itself.</summary>
     public bool IsNested => _all.Count > 1;
-
-    public bool IsReadOnly { get; set; }
-
-    /// <summary>True once the RELEASE of an implicit transaction is on its way.</summary>
-    public bool IsReleased { get; set; }
-
-    /// <summary>Whether the first error of an implicit transaction is one to undo. Null without an error.</summary>
-    public bool? CanUndo { get; set; }
 
     public OwnSettings<string> AtBegin
     {
@@ -36,11 +23,7 @@ internal sealed class Savepoints
 
     public void Open(OwnSettings<string> settings) => _all.Add((null, settings));
 
-    public void Clear()
-    {
-        _all.Clear();
-        (IsExplicit, IsReadOnly, IsReleased, CanUndo) = (false, false, false, null);
-    }
+    public void Clear() => _all.Clear();
 
     /// <summary>Follows SAVEPOINT, RELEASE and ROLLBACK TO. Returns the settings after that statement.</summary>
     public OwnSettings<string> Note(SqlKind kind, string name, OwnSettings<string> settings)

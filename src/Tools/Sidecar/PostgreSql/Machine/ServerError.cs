@@ -10,6 +10,8 @@ internal sealed record ServerError(string Severity, string Code, string Message)
 
     public bool EndsSession => Severity is "FATAL" or "PANIC";
 
+    public bool IsConsequence => Code == InFailedTransaction;
+
     /// <summary>A serialization failure or a deadlock, which only a new attempt of the transaction can solve.</summary>
     public bool IsConflict => Code is "40001" or "40P01";
 

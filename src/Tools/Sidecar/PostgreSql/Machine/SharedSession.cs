@@ -35,17 +35,19 @@ internal sealed class SharedSession(
         SetByPooler.Where(name => hasPooler && parameters.ContainsKey(name)).ToDictionary(x => x, x => parameters[x]);
 
     /// <summary>The connection whose settings the session has.</summary>
-    public SessionMachine? User { get; set; }
+    public ConnectionSettings? User { get; set; }
 
     /// <summary>The connection that has taken advisory locks of the session, and has not released them.</summary>
-    public SessionMachine? LockHolder { get; set; }
+    public Stay? LockHolder { get; set; }
 
     public StatementTable Statements { get; } = new();
 
     public WriteSettings Writes { get; } = new();
 
+    public ConstraintModes Constraints { get; } = new();
+
     /// <summary>The cursors that outlast their connection's turn.</summary>
-    public Dictionary<string, SessionMachine> HeldCursors { get; } = [];
+    public Dictionary<string, Stay> HeldCursors { get; } = [];
 
     /// <summary>Until this is true, no statement of the sidecar may take a snapshot.</summary>
     public bool HasSnapshot { get; set; }
@@ -56,17 +58,17 @@ internal sealed class SharedSession(
     /// <summary>True once a statement may have taken an advisory lock of the session.</summary>
     public bool HasLocks { get; set; }
 
-    /// <summary>True once a connection has had a role, which may lack the rights that the commit needs.</summary>
-    public bool HasRole { get; set; }
+    /// <summary>True once a connection has had a role or a read-only default, which the commit must not have.</summary>
+    public bool HindersCommit { get; set; }
 
     /// <summary>Call it before the server gets a statement.</summary>
     public void Note(SqlStatement statement)
     {
         HasSnapshot |= statement.TakesSnapshot;
-        HasBegun |= statement.Kind == SqlKind.Lock;
+        HasBegun |= statement.Kind is SqlKind.Lock or SqlKind.SetConstraints;
         if (User is { } user)
         {
-            Writes.Note(statement, user.Settings);
+            Writes.Note(statement, user.Current);
         }
 
         if (statement is not { Commit: CommitEffects.None, Routines: [] })
@@ -91,7 +93,7 @@ internal sealed class SharedSession(
     /// Cleans the session before PREPARE, if that cannot wait until the transaction has ended. Deferred triggers run
     /// first, while they still have the program's settings.
     /// </summary>
-    public string? BeforeCommit() => hasPooler || HasLocks || HasRole || HeldCursors.Count > 0
+    public string? BeforeCommit() => hasPooler || HasLocks || HindersCommit || HeldCursors.Count > 0
         ? $"SET CONSTRAINTS ALL IMMEDIATE; {string.Join("; ", SettingSql.Reset(Defaults))}; CLOSE ALL; {LockSql.Keep}; "
             + $"{LockSql.Release}; DEALLOCATE ALL; DISCARD SEQUENCES"
         : null;

@@ -1,7 +1,10 @@
 using System.Buffers.Binary;
 using System.Net;
+using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Authentication;
 using System.Text;
+using Ccr.Sidecar.PostgreSql.Pooled;
 
 namespace Ccr.Sidecar;
 
@@ -21,17 +24,38 @@ internal sealed class HomeSession(ServerAddress server, EndPoint address, Stream
 
     public int ProcessId => _cancelKey is [] ? 0 : BinaryPrimitives.ReadInt32BigEndian(_cancelKey);
 
-    public static async Task<HomeSession> ConnectAsync(ServerAddress server, CancellationToken stop)
+    private bool HasTls => stream is SslStream;
+
+    /// <summary>Connects, and sends the login. With Allow and Prefer it tries both ways, as Npgsql does.</summary>
+    public static async Task<HomeSession> ConnectAsync(
+        ServerAddress server, StartupMessage.Login login, CancellationToken stop)
     {
         EndPoint address = await server.FindAsync(stop);
-        return new(server, address, await server.ConnectAsync(address, stop));
+        HomeSession first;
+        try
+        {
+            first = await BeginAsync(server, address, server.BeginsWithTls, login, stop);
+        }
+        catch (Exception e) when (e is AuthenticationException or IOException
+            && server is { TriesBothWays: true, BeginsWithTls: true })
+        {
+            return await BeginAsync(server, address, asksForTls: false, login, stop);
+        }
+
+        if (!server.TriesBothWays || address is not DnsEndPoint || first.HasTls != server.BeginsWithTls
+            || first.Wire.Input is not [(byte)Backend.ErrorResponse, ..])
+        {
+            return first;
+        }
+
+        await first.DisposeAsync();
+        return await BeginAsync(server, address, !first.HasTls, login, stop);
     }
 
     /// <summary>Relays the authentication. Returns false if that has failed, and the program was told why.</summary>
-    public async Task<bool> LogInAsync(Wire program, StartupMessage.Login login, CancellationToken stop)
+    public async Task<bool> LogInAsync(Wire program, CancellationToken stop)
     {
         MessageBuffer toServer = new(), toProgram = new();
-        toServer.Write(login.ToBytes(server.Database));
         bool? isReady = null;
         while (isReady is null && !program.HasEnded)
         {
@@ -67,12 +91,37 @@ internal sealed class HomeSession(ServerAddress server, EndPoint address, Stream
     /// <summary>The server closes the connection of a cancel request once it has signalled the session.</summary>
     public async Task CancelAsync(CancellationToken stop)
     {
-        await using Stream request = await server.ConnectAsync(address, stop);
+        await using Stream request = await server.ConnectAsync(address, HasTls, stop);
         await request.WriteAsync(StartupMessage.CancelRequest(_cancelKey), stop);
         _ = await request.ReadAsync(new byte[1], stop);
     }
 
     public ValueTask DisposeAsync() => stream.DisposeAsync();
+
+    /// <summary>Returns when the server has begun to answer the login.</summary>
+    private static async Task<HomeSession> BeginAsync(
+        ServerAddress server, EndPoint address, bool asksForTls, StartupMessage.Login login, CancellationToken stop)
+    {
+        Stream stream = await server.ConnectAsync(address, asksForTls, stop);
+        HomeSession home = new(server, address, stream);
+        try
+        {
+            await stream.WriteAsync(login.ToBytes(server.Database), stop);
+            while (home.Wire is { Input.IsEmpty: true, HasEnded: false })
+            {
+                home.Wire.BeginRead();
+                await Task.WhenAny(home.Wire.Reading!).WaitAsync(server.Patience, stop);
+                home.Wire.Collect();
+            }
+
+            return home;
+        }
+        catch
+        {
+            await home.DisposeAsync();
+            throw;
+        }
+    }
 
     private static bool TryTake(Wire wire, out char type, out byte[] body)
     {
@@ -123,7 +172,17 @@ internal sealed class HomeSession(ServerAddress server, EndPoint address, Stream
     /// <summary>Returns whether the session is ready, once that is known. The machine sends the greeting.</summary>
     private bool? Receive(char type, ReadOnlySpan<byte> body, MessageBuffer toProgram)
     {
-        switch (type, type == Backend.Authentication ? BinaryPrimitives.ReadInt32BigEndian(body) : 0)
+        int code = type == Backend.Authentication ? BinaryPrimitives.ReadInt32BigEndian(body) : 0;
+        if (type == Backend.Authentication && LoginRules.MethodOf(code, !_isChallenged) is { } method
+            && !server.Rules.Permits(method))
+        {
+            toProgram.AddReport("FATAL", "28000",
+                $"The server of {server.Name} uses the authentication '{method}' for this user, which Require Auth in "
+                + "the sidecar's connection string does not permit. Change pg_hba.conf, or that setting.");
+            return false;
+        }
+
+        switch (type, code)
         {
             case (Backend.Authentication, Accepted) when !_isChallenged && address is UnixDomainSocketEndPoint:
                 toProgram.AddReport("FATAL", "28000",

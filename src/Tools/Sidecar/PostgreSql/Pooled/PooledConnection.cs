@@ -96,11 +96,11 @@ internal sealed class PooledConnection(
 
             machine.AnswerJoin(refusal: null);
             isAnswered = true;
-            return (_joined = new(ccr, server.Name, program, machine, attempt)).RunAsync();
+            return (_joined = new(ccr, server.Primary, program, machine, attempt)).RunAsync();
         }
     }
 
     private string? WhyOtherUser() => user == server.User ? null
-        : $"The user '{user}' cannot join, because the transaction runs as '{server.User}' in {server.Name}. Use the "
-            + "same user in the program and in the sidecar's connection string.";
+        : $"The user '{user}' cannot join, because the transaction runs as '{server.User}' in {server.Primary}. Use "
+            + "the same user in the program and in the sidecar's connection string.";
 }

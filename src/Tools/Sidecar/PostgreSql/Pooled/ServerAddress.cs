@@ -3,6 +3,9 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using Ccr.Resources.Xa;
+using Ccr.Sidecar.Hosting;
+using Ccr.Sidecar.PostgreSql.Machine;
+using Ccr.Sidecar.PostgreSql.Pooled;
 using Npgsql;
 
 namespace Ccr.Sidecar;
@@ -11,18 +14,70 @@ namespace Ccr.Sidecar;
 /// Where a database's server is, by the sidecar's connection string. It takes neither the password nor the client
 /// certificate from there, so an ordinary session has only what its own user can prove.
 /// </summary>
-internal sealed class ServerAddress(XaDatabase database)
+internal sealed class ServerAddress
 {
-    private readonly NpgsqlConnectionStringBuilder _settings = new(database.Source.ConnectionString);
+    private readonly XaDatabase _database;
+    private readonly NpgsqlConnectionStringBuilder _settings;
 
-    /// <summary>The database's name in Ccr:Databases.</summary>
-    public string Name => database.Name;
+    /// <param name="database">The database in which branches run.</param>
+    /// <param name="replica">The standby for ordinary sessions. Without one, they run beside the branches.</param>
+    public ServerAddress(XaDatabase database, ReplicaOptions? replica = null)
+    {
+        (_database, _settings) = (database, new(database.Source.ConnectionString));
+        (Name, IsReplica) = (replica?.Name ?? database.Name, replica is not null);
+        User = _settings.Username ?? Environment.GetEnvironmentVariable("PGUSER") ?? Environment.UserName;
+        foreach (string key in replica?.Connection.Keys ?? [])
+        {
+            _settings[key] = replica!.Connection[key];
+        }
+
+        (Rules, Routines) = (new(_settings), new(database.Time));
+    }
+
+    /// <summary>The name in Ccr:Databases or in Sidecar:Replicas.</summary>
+    public string Name { get; }
+
+    /// <summary>The name in Ccr:Databases.</summary>
+    public string Primary => _database.Name;
+
+    public bool IsReplica { get; }
 
     /// <summary>The user that the branches run as.</summary>
-    public string User => _settings.Username ?? Environment.GetEnvironmentVariable("PGUSER") ?? Environment.UserName;
+    public string User { get; }
 
     /// <summary>The database's name on its server.</summary>
     public string Database => _settings.Database ?? User;
+
+    public LoginRules Rules { get; }
+
+    public RoutineCatalog Routines { get; }
+
+    /// <summary>Whether the first connection asks for TLS.</summary>
+    public bool BeginsWithTls => _settings.SslMode is not (SslMode.Disable or SslMode.Allow);
+
+    /// <summary>Whether the other way is tried, if the server rejects the first.</summary>
+    public bool TriesBothWays => _settings.SslMode is SslMode.Allow or SslMode.Prefer;
+
+    /// <summary>The wait for a connection.</summary>
+    public TimeSpan Patience =>
+        _settings.Timeout > 0 ? TimeSpan.FromSeconds(_settings.Timeout) : Timeout.InfiniteTimeSpan;
+
+    /// <param name="host">A name, an address or the folder of a socket. It may end with its own port.</param>
+    /// <param name="port">The port of a host without one.</param>
+    public static EndPoint EndPointOf(string host, int port)
+    {
+        // An IPv6 address with a port is in brackets.
+        int colon = host.LastIndexOf(':');
+        if (colon > 0 && (host[colon - 1] == ']' || host.IndexOf(':') == colon)
+            && ushort.TryParse(host.AsSpan(colon + 1), out ushort own))
+        {
+            (host, port) = (host[..colon], own);
+        }
+
+        return host is ['/' or '@', ..]
+            ? new UnixDomainSocketEndPoint($"{(host[0] == '@' ? "\0" + host[1..] : host)}/.s.PGSQL.{port}")
+            : new DnsEndPoint(host.Trim('[', ']'), port);
+    }
 
     /// <summary>The server to connect to. Of several hosts, Npgsql chooses the one that it would use itself.</summary>
     public async Task<EndPoint> FindAsync(CancellationToken cancellation)
@@ -31,22 +86,18 @@ internal sealed class ServerAddress(XaDatabase database)
         if (host.Contains(',', StringComparison.Ordinal))
         {
             await using NpgsqlConnection chosen =
-                (NpgsqlConnection)await database.Source.OpenConnectionAsync(cancellation);
+                (NpgsqlConnection)await _database.Source.OpenConnectionAsync(cancellation);
             (host, port) = (chosen.Host!, chosen.Port);
         }
 
-        return host is ['/' or '@', ..]
-            ? new UnixDomainSocketEndPoint($"{(host[0] == '@' ? "\0" + host[1..] : host)}/.s.PGSQL.{port}")
-            : host.Split(':') is [string name, string own] && int.TryParse(own, out int number)
-                ? new DnsEndPoint(name, number)
-            : new DnsEndPoint(host, port);
+        return EndPointOf(host, port);
     }
 
-    /// <summary>Connects with the encryption and the checks that the connection string asks for.</summary>
-    public async Task<Stream> ConnectAsync(EndPoint address, CancellationToken stop)
+    /// <summary>Connects with the checks that the connection string asks for.</summary>
+    public async Task<Stream> ConnectAsync(EndPoint address, bool asksForTls, CancellationToken stop)
     {
         using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        limit.CancelAfter(_settings.Timeout > 0 ? TimeSpan.FromSeconds(_settings.Timeout) : Timeout.InfiniteTimeSpan);
+        limit.CancelAfter(Patience);
         Socket socket = address is DnsEndPoint
             ? new(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true }
             : new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
@@ -60,9 +111,7 @@ internal sealed class ServerAddress(XaDatabase database)
             }
 
             socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-            return _settings.SslMode is SslMode.Disable or SslMode.Allow
-                ? stream
-                : await EncryptAsync(stream, host, limit.Token);
+            return asksForTls ? await EncryptAsync(stream, host, limit.Token) : stream;
         }
         catch
         {
@@ -78,7 +127,7 @@ internal sealed class ServerAddress(XaDatabase database)
         await stream.ReadExactlyAsync(answer, cancellation);
         if (answer[0] != 'S')
         {
-            return _settings.SslMode == SslMode.Prefer ? stream : throw new IOException("The server has no TLS.");
+            return TriesBothWays ? stream : throw new IOException("The server has no TLS.");
         }
 
         SslPolicyErrors ignored = _settings.SslMode switch

@@ -18,7 +18,7 @@ internal static class SettingReader
         return change.Name switch
         {
             "all" when !isSet => new(SqlKind.ResetAll),
-            "constraints" when isSet => new(SqlKind.Lock),
+            "constraints" when isSet => new(SqlKind.SetConstraints),
             "transaction" when isSet && words.Is("SNAPSHOT") => SqlStatement.Plain,
             "transaction" when isSet => TransactionSql.ReadModes(words, SetTransaction),
             "transaction_isolation" when isSet => SetTransaction with { Level = LevelOf(words.Value) },

@@ -17,6 +17,8 @@ internal static partial class SettingSql
     /// <summary>The setting that joins a transaction. It has no dot, so that a real server rejects it.</summary>
     public const string Transaction = "ccr_transaction";
 
+    public const string TooLong = "The value of a setting may have 30 KiB, unless it is local.";
+
     /// <summary>False for the session's name, which is Ccr's, and for what has no value to restore.</summary>
     public static bool Follows(string name) => name is not ("" or ApplicationName or "seed" or "transaction"
         or "transaction_isolation" or "transaction_read_only" or "transaction_deferrable");
@@ -28,6 +30,9 @@ internal static partial class SettingSql
         "RESET SESSION AUTHORIZATION", "RESET ROLE", "RESET ALL",
         .. defaults.Select(one => $"SET {one.Key} = {Literal(one.Value)}"),
     ];
+
+    /// <summary>A new user of the session also changes its role.</summary>
+    public static string[] WithRole(string name) => name == User ? [name, Role] : [name];
 
     /// <summary>The role comes last, because it may lack the right to set others, and a new user resets it.</summary>
     public static IEnumerable<string> InOrder(IEnumerable<string> names) =>
@@ -43,6 +48,19 @@ internal static partial class SettingSql
     public static string SelectAsHex(string name) =>
         $"SELECT pg_catalog.encode(pg_catalog.convert_to(pg_catalog.current_setting({Literal(name)}, true), "
         + "pg_catalog.getdatabaseencoding()), 'hex')";
+
+    /// <summary>
+    /// Like <see cref="SelectAsHex"/>, with a row for each name. A missing setting is empty. A value that
+    /// <see cref="IsTooLong"/> is replaced by its hash.
+    /// </summary>
+    public static string SelectEach(IEnumerable<string> names) => $"""
+        SELECT CASE WHEN pg_catalog.length(bytes) > 30720
+            THEN '#' || pg_catalog.encode(pg_catalog.sha256(bytes), 'hex') ELSE pg_catalog.encode(bytes, 'hex') END
+        FROM pg_catalog.unnest(ARRAY[{string.Join(", ", names.Select(Literal))}]) AS name, pg_catalog.convert_to(
+            coalesce(pg_catalog.current_setting(name, true), ''), pg_catalog.getdatabaseencoding()) AS bytes
+        """;
+
+    public static bool IsTooLong(string selected) => selected is ['#', ..];
 
     /// <summary>Writes bytes as a literal that means the same in every client encoding.</summary>
     public static string Literal(string bytes)

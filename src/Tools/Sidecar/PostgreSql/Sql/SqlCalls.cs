@@ -1,6 +1,7 @@
 using System.Buffers;
 using Ccr.Databases.Contracts.Scanning;
 using Ccr.Databases.Engines.PostgreSql;
+using Ccr.Sidecar.PostgreSql.Sql;
 
 namespace Ccr.Sidecar;
 
@@ -19,6 +20,7 @@ internal static class SqlCalls
     public static SqlStatement Read(SqlCursor words, SqlStatement statement)
     {
         SqlEffects effects = SqlScript.CodeOf(words).Aggregate(SqlEffects.None, AddLock);
+        effects = effects.NamesLock ? effects with { Key = LockKey.Of(words) } : effects;
         while (!words.IsAtEnd && effects.Changes.Count <= ChangesMax)
         {
             if (words.Take("EXECUTE"))

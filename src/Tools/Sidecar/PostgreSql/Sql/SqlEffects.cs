@@ -1,4 +1,6 @@
 using Ccr.Databases.Engines.PostgreSql;
+using Ccr.Sidecar.PostgreSql.Machine;
+using Ccr.Sidecar.PostgreSql.Sql;
 
 namespace Ccr.Sidecar;
 
@@ -20,16 +22,21 @@ internal sealed record SqlEffects
     /// <summary>It takes a lock of the transaction, which the server keeps until the real end by itself.</summary>
     public bool LocksForTransaction { get; init; }
 
+    /// <summary>The lock that it takes, if the text shows that.</summary>
+    public LockKey? Key { get; init; }
+
+    public BoundParameters Parameters { get; init; } = BoundParameters.None;
+
     public bool IsEmpty => Changes.Count == 0 && !UnlocksAll && !NamesLock;
 
     public bool NamesLock => Locks > 0 || Unlocks > 0 || LocksForTransaction;
 
     /// <summary>Puts the values of a Bind message in the place of $1, $2 and so on.</summary>
-    public SqlEffects With(IReadOnlyList<SqlOperand> parameters)
+    public SqlEffects With(BoundParameters parameters)
     {
-        return this with { Changes = [.. Changes.Select(change => change.With(Bind))] };
+        return this with { Changes = [.. Changes.Select(change => change.With(Bind))], Parameters = parameters };
 
         SqlOperand Bind(SqlOperand one) =>
-            one.Parameter > 0 && one.Parameter <= parameters.Count ? parameters[one.Parameter - 1] : one;
+            one.Parameter > 0 && one.Parameter <= parameters.Values.Count ? parameters.Values[one.Parameter - 1] : one;
     }
 }

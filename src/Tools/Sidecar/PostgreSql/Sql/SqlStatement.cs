@@ -11,7 +11,7 @@ internal enum SqlKind
     /// <summary>A statement such as SHOW, which takes no snapshot, and leaves nothing to follow.</summary>
     Inert,
 
-    /// <summary>LOCK or SET CONSTRAINTS, which take no snapshot either.</summary>
+    /// <summary>LOCK, which takes no snapshot either.</summary>
     Lock,
     Plain,
     Copy,
@@ -22,6 +22,7 @@ internal enum SqlKind
     /// <summary>SET or RESET of one setting.</summary>
     Set,
     ResetAll,
+    SetConstraints,
     Savepoint,
     Release,
     RollbackTo,
@@ -88,6 +89,9 @@ internal sealed record SqlStatement(SqlKind Kind, string Text = "")
     /// <summary>The routines that it may call.</summary>
     public string[] Routines { get; init; } = [];
 
+    /// <summary>What its DO blocks do with settings.</summary>
+    public SettingEffects[] Blocks { get; init; } = [];
+
     /// <summary>Of <see cref="SqlKind.Several"/>: where each part begins. Plain neighbours form one part.</summary>
     public IReadOnlyList<(int Start, SqlStatement Statement)> Parts { get; init; } = [];
 
@@ -113,17 +117,13 @@ internal sealed record SqlStatement(SqlKind Kind, string Text = "")
             (SqlCalls.MayBeIn(sql), CommitEffectReader.MayBeIn(sql), 0);
         foreach (SqlCursor words in new SqlScript(sql, PostgreSqlScanner.Of(hasStandardStrings)).Statements())
         {
-            SqlStatement one = SqlReader.Read(words, mayHaveCalls);
-            string[] routines = [.. SettingsSql.RoutinesOf(words)];
-            bool mayWrite = one.Kind is SqlKind.Plain or SqlKind.Copy or SqlKind.Execute
-                && (!SqlVerbs.VerbOf(words).IsAny("SELECT", "VALUES", "TABLE")
-                    || Array.Exists(routines, static name => !name.StartsWith("pg_", StringComparison.Ordinal)));
-            one = one.With(mayHaveEffects ? CommitEffectReader.OfStatement(words) : default, routines, mayWrite);
-            if (one.IsPlain && parts is [.., { Statement.IsPlain: true } last])
+            SqlStatement one = Read(words, mayHaveCalls, mayHaveEffects);
+
+            // No statement of the sidecar may take a snapshot before a LOCK.
+            if (one.IsPlain && parts is [.., { Statement.IsPlain: true } last]
+                && !(last.Statement.Kind == SqlKind.Lock && one.TakesSnapshot))
             {
-                (SqlStatement kept, SqlStatement other) =
-                    one.Kind > last.Statement.Kind ? (one, last.Statement) : (last.Statement, one);
-                parts[^1] = (last.Start, kept.With(other.Commit, other.Routines, other.MayWrite));
+                parts[^1] = (last.Start, last.Statement.With(one));
             }
             else
             {
@@ -149,27 +149,36 @@ internal sealed record SqlStatement(SqlKind Kind, string Text = "")
         };
     }
 
-    /// <summary>
-    /// The meaning of each statement of a text. Null if all are plain, or only control a transaction.
-    /// </summary>
-    public static Queue<SqlStatement>? Each(string sql, bool hasStandardStrings)
+    /// <summary>The meaning of each statement of a text.</summary>
+    public static Queue<SqlStatement> Each(string sql, bool hasStandardStrings)
     {
-        (Queue<SqlStatement> all, bool mayHaveCalls, bool matters) = ([], SqlCalls.MayBeIn(sql), false);
-        foreach (SqlCursor words in new SqlScript(sql, PostgreSqlScanner.Of(hasStandardStrings)).Statements())
-        {
-            SqlStatement one = SqlReader.Read(words, mayHaveCalls);
-            matters |= !one.IsPlain && one.Kind is not (>= SqlKind.Begin and <= SqlKind.Rollback);
-            all.Enqueue(one);
-        }
-
-        return matters ? all : null;
+        bool mayHaveCalls = SqlCalls.MayBeIn(sql);
+        return new(new SqlScript(sql, PostgreSqlScanner.Of(hasStandardStrings)).Statements()
+            .Select(words => Read(words, mayHaveCalls, mayHaveEffects: false)));
     }
 
-    private SqlStatement With(CommitEffects commit, string[] routines, bool mayWrite) =>
-        commit == default && routines is [] && !mayWrite ? this : this with
+    private static SqlStatement Read(SqlCursor words, bool mayHaveCalls, bool mayHaveEffects)
+    {
+        SqlStatement one = SqlReader.Read(words, mayHaveCalls);
+        string[] routines = [.. SettingsSql.RoutinesOf(words)];
+        return one with
         {
-            Commit = Commit | commit,
-            Routines = routines is [] ? Routines : [.. Routines.Union(routines)],
-            MayWrite = MayWrite || mayWrite,
+            Commit = mayHaveEffects ? CommitEffectReader.OfStatement(words) : default,
+            Routines = routines,
+            Blocks = words.Is("DO") && PostgreSqlSettings.EffectsOfBlock(words) is { } block ? [block] : [],
+            MayWrite = one.Kind is SqlKind.Plain or SqlKind.Copy or SqlKind.Execute
+                && (!SqlVerbs.VerbOf(words).IsAny("SELECT", "VALUES", "TABLE")
+                    || Array.Exists(routines, static name => !name.StartsWith("pg_", StringComparison.Ordinal))),
         };
+    }
+
+    /// <summary>Two plain statements as one.</summary>
+    private SqlStatement With(SqlStatement next) => this with
+    {
+        Kind = next.Kind > Kind ? next.Kind : Kind,
+        Commit = Commit | next.Commit,
+        Routines = next.Routines is [] ? Routines : [.. Routines.Union(next.Routines)],
+        Blocks = next.Blocks is [] ? Blocks : [.. Blocks, .. next.Blocks],
+        MayWrite = MayWrite || next.MayWrite,
+    };
 }
