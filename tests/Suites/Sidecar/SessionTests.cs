@@ -39,7 +39,7 @@ public sealed class SessionTests(Servers servers) : SidecarTest(servers)
     }
 
     [Theory]
-    [InlineData("neither committed nor rolled back", "BEGIN")]
+    [InlineData("neither committed nor rolled back", "BEGIN", Traits = ["Category", "Long"])]
     [InlineData("COMMIT after an error", "BEGIN", "SELECT 1/0", "COMMIT")]
     [InlineData("client encoding SJIS", "SET client_encoding = 'SJIS'")]
     public async Task Unfinished_work_does_not_commit(string cause, params string[] statements)
@@ -98,6 +98,7 @@ public sealed class SessionTests(Servers servers) : SidecarTest(servers)
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_copy_that_is_not_finished_fails_the_transaction()
     {
         using RawDriver driver = await RawDriver.OpenAsync(_transaction, "orders");
@@ -107,6 +108,7 @@ public sealed class SessionTests(Servers servers) : SidecarTest(servers)
     }
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task A_statement_that_outlasts_the_work_is_ended()
     {
         using RawDriver driver = await RawDriver.OpenAsync(_transaction, "orders");

@@ -7,7 +7,6 @@ using static Ccr.Sidecar.Tests.Frontend;
 namespace Ccr.Sidecar.Tests.Sessions;
 
 /// <summary>An ordinary session follows the sidecar's connection string, or is rejected with the reason.</summary>
-[Trait("Category", "Integration")]
 public sealed class LoginTests
 {
     /// <summary>Each user is named after the only way in which the server accepts it.</summary>
@@ -30,6 +29,7 @@ public sealed class LoginTests
 
     /// <summary>A login is expected to be accepted (Z), to get a challenge (R), or to fail with a text.</summary>
     [Fact]
+    [Trait("Category", "Long")]
     public async Task The_settings_of_the_connection_string_apply()
     {
         (string Settings, string User, string Expected)[] logins =

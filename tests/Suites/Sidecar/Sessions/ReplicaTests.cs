@@ -4,7 +4,7 @@ using static Ccr.Sidecar.Tests.Frontend;
 namespace Ccr.Sidecar.Tests.Sessions;
 
 /// <summary>A connection to a read replica works on the standby, and in a transaction on the primary.</summary>
-[Trait("Category", "Integration")]
+[Trait("Category", "Long")]
 public sealed class ReplicaTests(Servers servers) : IClassFixture<Servers>
 {
     private const string Where = "SELECT pg_is_in_recovery()", Count = "SELECT count(*) FROM ledger";

@@ -43,6 +43,8 @@ public sealed class RoutineSettingTests(Servers servers) : SidecarTest(servers)
     [InlineData("SELECT ID_any('tenant', 'a')", "JOIN", "SELECT ID_any('tenant', 'b')", "TURN", "LEAVE")]
     [InlineData("SET ID.tenant = a", "JOIN", "LEAVE", "SELECT ID_tenant('')", "JOIN")]
     [InlineData("DO $$BEGIN SET ID.tenant = 'a'; END$$", "JOIN", "DO $$BEGIN SET ROLE ID; END$$", "TURN", "LEAVE")]
+    [InlineData("JOIN", "SELECT ID_tenant('a'); SELECT ID_local('b')", "TURN")]
+    [InlineData("JOIN", "PREPARE p AS SELECT ID_local_role()", "BEGIN", "EXECUTE p", "COMMIT")]
     [InlineData("JOIN", "CALL ID_user()", "TURN", "LEAVE")]
     [InlineData("JOIN", "BEGIN", "SELECT ID_local_role(), ID_local('a')", "COMMIT", "TURN")]
     [InlineData("JOIN", "SELECT ID_local_role()", "SELECT ID_tenant('a')", "SELECT ID_local('b')", "LEAVE")]

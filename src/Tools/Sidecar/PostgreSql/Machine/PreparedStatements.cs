@@ -33,8 +33,9 @@ internal sealed class PreparedStatements(Stay stay, Pipeline pipeline)
 
     /// <summary>EXECUTE means what its prepared statement does.</summary>
     public SqlStatement MeaningOf(SqlStatement statement) =>
-        statement.Kind == SqlKind.Execute && Table[statement.Name!] is { Meaning.IsPlain: false } prepared
-            ? prepared.Meaning
+        statement.Kind == SqlKind.Execute
+        && Table[statement.Name!]?.Meaning is { } meaning and ({ IsPlain: false } or { HasCalls: true })
+            ? meaning
             : statement;
 
     /// <summary>PREPARE only stores its calls.</summary>
@@ -55,8 +56,8 @@ internal sealed class PreparedStatements(Stay stay, Pipeline pipeline)
         }
 
         PreparedStatement? prepared = statement.Kind != SqlKind.Prepare ? null : new(
-            SqlStatement.Plain with { Effects = statement.Effects }, Encoding.Latin1.GetBytes(statement.Text),
-            isSql: true);
+            SqlStatement.Plain with { Effects = statement.Effects, Routines = statement.Routines, MayWrite = true },
+            Encoding.Latin1.GetBytes(statement.Text), isSql: true);
         Table.Set(name, prepared);
         stay.Session.Statements.Set(name, prepared);
     }

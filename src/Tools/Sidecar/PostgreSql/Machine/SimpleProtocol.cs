@@ -40,6 +40,12 @@ internal sealed class SimpleProtocol(
             return Pass(statement, message);
         }
 
+        // The watch must see which of several calls has changed a setting.
+        if (watch.Concerns(statement) || statement.Parts.Any(one => watch.Concerns(one.Statement)))
+        {
+            statement = SqlStatement.Of(sql, stay.Driver.Parameters.HasStandardStrings, separatesCalls: true);
+        }
+
         prepared.Table.Set("", null);
         scripts.Run(statements.RunQuery(sql, statement), own.EndWithReady);
         return Verdict.Drop;

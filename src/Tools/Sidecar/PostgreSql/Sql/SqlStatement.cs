@@ -106,11 +106,14 @@ internal sealed record SqlStatement(SqlKind Kind, string Text = "")
     /// <summary>The exceptions are those of PlannedStmtRequiresSnapshot in PostgreSQL.</summary>
     public bool TakesSnapshot => Kind is not (<= SqlKind.Lock or (>= SqlKind.Set and <= SqlKind.RollbackTo));
 
+    public bool HasCalls => Routines is not [] || Blocks is not [];
+
     public static SqlStatement Reject(string code, string why) => new(SqlKind.Rejected, why) { Code = code };
 
     /// <param name="sql">Any number of statements.</param>
     /// <param name="hasStandardStrings">The session's standard_conforming_strings.</param>
-    public static SqlStatement Of(string sql, bool hasStandardStrings)
+    /// <param name="separatesCalls">True if a statement that may call a routine must be a part of its own.</param>
+    public static SqlStatement Of(string sql, bool hasStandardStrings, bool separatesCalls = false)
     {
         List<(int Start, SqlStatement Statement)> parts = [];
         (bool mayHaveCalls, bool mayHaveEffects, int count) =
@@ -121,7 +124,8 @@ internal sealed record SqlStatement(SqlKind Kind, string Text = "")
 
             // No statement of the sidecar may take a snapshot before a LOCK.
             if (one.IsPlain && parts is [.., { Statement.IsPlain: true } last]
-                && !(last.Statement.Kind == SqlKind.Lock && one.TakesSnapshot))
+                && !(last.Statement.Kind == SqlKind.Lock && one.TakesSnapshot)
+                && !(separatesCalls && (one.HasCalls || last.Statement.HasCalls)))
             {
                 parts[^1] = (last.Start, last.Statement.With(one));
             }
@@ -160,7 +164,13 @@ internal sealed record SqlStatement(SqlKind Kind, string Text = "")
     private static SqlStatement Read(SqlCursor words, bool mayHaveCalls, bool mayHaveEffects)
     {
         SqlStatement one = SqlReader.Read(words, mayHaveCalls);
-        string[] routines = [.. SettingsSql.RoutinesOf(words)];
+        SqlCursor code = words;
+        if (one.Kind == SqlKind.Prepare && code.SkipTo("AS"))
+        {
+            code.Advance();
+        }
+
+        string[] routines = [.. SettingsSql.RoutinesOf(code)];
         return one with
         {
             Commit = mayHaveEffects ? CommitEffectReader.OfStatement(words) : default,
