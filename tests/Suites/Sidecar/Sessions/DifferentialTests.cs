@@ -31,6 +31,9 @@ public sealed class DifferentialTests(Servers servers) : SidecarTest(servers)
 
     private readonly StringBuilder _sent = new();
 
+    /// <summary>A commit waits 5 s for a connection with a part of a message, so only one session keeps it.</summary>
+    private bool _hasKeptCut;
+
     [Fact]
     public async Task A_random_session_behaves_as_on_a_server()
     {
@@ -129,9 +132,13 @@ public sealed class DifferentialTests(Servers servers) : SidecarTest(servers)
         int cut = random.Next(2) == 0 ? 0 : random.Next(1, write.Length - Sync.Length);
         _sent.AppendLine($"cut at {cut} of {write.Length}");
         await last.Lent.WriteAsync(write[..cut]);
-        if (random.Next(2) == 0)
+        if (random.Next(2) == 0 || (cut > 0 && _hasKeptCut))
         {
             last.Dispose();
+        }
+        else
+        {
+            _hasKeptCut |= cut > 0;
         }
 
         ControlReply reply = await transaction.SendAsync("commit");
