@@ -40,7 +40,8 @@ public sealed class LaravelTests(Stage stage) : DebianFrameworkTest(stage)
     {
         using ProgramTransaction transaction = await BeginAsync();
         await PostAsync(transaction, "work", "hooked");
-        await PostAsync(transaction, "work", "write", HttpStatusCode.InternalServerError);
+        Assert.Contains(
+            "pm.max_children", await PostAsync(transaction, "work", "write", HttpStatusCode.InternalServerError));
 
         ControlReply reply = await transaction.SendAsync("commit");
         Assert.Equal(ControlReply.Failed, reply.State);
