@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # `./ccr lint`: formatting and analyzers for C#; clang-tidy, shellcheck, ruff, mypy, ESLint and luacheck for the rest.
+# Ruby and PHP get a check of their syntax.
 # The last line is "N passed, N failed", and counts these checks. A check that cannot run fails.
 set -u
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 2
@@ -10,7 +11,7 @@ passed=0 failed=0
 
 usage() {
   cat <<'TEXT'
-./ccr lint [csharp] [c] [shell] [python] [javascript] [lua]
+./ccr lint [csharp] [c] [shell] [python] [javascript] [ruby] [php] [lua]
   Without a language it checks all of them. The C, shell and Python files in eng/lint-exempt.txt are not checked.
   `dotnet format Ccr.sln` corrects the formatting of C#.
 TEXT
@@ -115,16 +116,37 @@ lint_javascript() {
   check eslint run_eslint "${found[@]}"
 }
 
+# check_ruby FILE...: ruby -w prints a warning, and still succeeds.
+check_ruby() {
+  local file output
+  for file in "$@"; do
+    output=$(ruby -wc "$file" 2>&1)
+    [ "$output" = 'Syntax OK' ] || { echo "$output" && return 1; }
+  done
+}
+
+lint_ruby() {
+  mapfile -t found < <(files '*.rb' '*.ru' '*.gemspec')
+  prepare ruby "${found[@]}" || return 0
+  check "ruby -wc" check_ruby "${found[@]}"
+}
+
+lint_php() {
+  mapfile -t found < <(files '*.php')
+  prepare php "${found[@]}" || return 0
+  check "php -l" xargs -d '\n' -n 1 php -l < <(printf '%s\n' "${found[@]}")
+}
+
 lint_lua() {
   mapfile -t found < <(files '*.lua')
   prepare lua "${found[@]}" || return 0
   check luacheck luacheck --no-color --quiet "${found[@]}"
 }
 
-[ $# != 0 ] || set -- shell python javascript lua c csharp
+[ $# != 0 ] || set -- shell python javascript ruby php lua c csharp
 for language in "$@"; do
   case $language in
-    csharp | c | shell | python | javascript | lua) ;;
+    csharp | c | shell | python | javascript | ruby | php | lua) ;;
     -h | --help) usage && exit 0 ;;
     *) usage >&2 && exit 2 ;;
   esac
