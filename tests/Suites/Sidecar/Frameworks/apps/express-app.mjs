@@ -10,11 +10,13 @@ const { afterCommit, middleware, run } = ccr;
 const { CCR_CALLS, DIRECT_PORT, PGPORT, PORT } = process.env;
 const host = '127.0.0.1', user = 'ccr', max = 3;
 
+// Without a listener, the loss of an idle connection would end the process.
+const poolOf = (database, port) => new pg.Pool({ host, port, user, database, max }).on('error', () => {});
+
 // Each opens a database. `own` inserts a row in a transaction of the ORM, with hooks, and then calls `last` in it.
 const orms = {
   async pg(database, port) {
-    const { Pool, Query } = pg;
-    const pool = new Pool({ host, port, user, database, max });
+    const pool = poolOf(database, port);
     async function withClient(work) {
       const client = await pool.connect();
       return work(client).finally(() => client.release());
@@ -23,7 +25,7 @@ const orms = {
       .then(() => client.query(text)).then(last)
       .then(() => client.query('COMMIT'), error => client.query('ROLLBACK').then(() => Promise.reject(error))));
     return {
-      sql: text => withClient(client => once(client.query(new Query(text)), 'end')),
+      sql: text => withClient(client => once(client.query(new pg.Query(text)), 'end')),
       strict: text => transaction('BEGIN ISOLATION LEVEL SERIALIZABLE', text),
       insert: id => new Promise((resolve, reject) => pool.query('SELECT 1', () =>
         pool.query('INSERT INTO ledger VALUES ($1)', [id], error => error ? reject(error) : resolve()))),
@@ -95,7 +97,7 @@ const orms = {
   },
   async drizzle(database, port) {
     const { pgTable, text } = await import('drizzle-orm/pg-core');
-    const db = (await import('drizzle-orm/node-postgres')).drizzle(new pg.Pool({ host, port, user, database, max }));
+    const db = (await import('drizzle-orm/node-postgres')).drizzle(poolOf(database, port));
     const ledger = pgTable('ledger', { id: text() });
     return {
       sql: text => db.execute(text),
