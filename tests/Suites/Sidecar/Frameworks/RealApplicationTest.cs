@@ -21,6 +21,9 @@ public abstract class RealApplicationTest(Stage stage) : StageTest(stage)
     /// <summary>How many entries of <see cref="HooksAsync"/> an operation causes.</summary>
     protected abstract int HookCount { get; }
 
+    /// <summary>True if the application reports a conflict with the status 200, so that Ccr does not retry.</summary>
+    protected virtual bool HidesConflicts => false;
+
     [Fact]
     public async Task Commits_rollbacks_conflicts_and_kills_leave_what_the_application_leaves_without_Ccr()
     {
@@ -121,7 +124,13 @@ public abstract class RealApplicationTest(Stage stage) : StageTest(stage)
             await transaction.SendAsync("commit");
         }
 
-        Assert.True(transaction.Reply.State == ControlReply.Committed, $"{transaction.Reply}\n{Stage.Log}");
+        string expected = HidesConflicts ? ControlReply.Failed : ControlReply.Committed;
+        Assert.True(transaction.Reply.State == expected, $"{transaction.Reply}\n{Stage.Log}");
+        if (HidesConflicts)
+        {
+            await RunAsync(name, commits: true);
+        }
+
         Assert.Equal("1", await QueryAsync("SELECT count(*) FROM conflicts WHERE last_value > 1"));
     }
 

@@ -20,6 +20,8 @@ public sealed class VendureTests(Stage stage) : RealApplicationTest(stage)
 
     protected override int HookCount => 2;
 
+    protected override bool HidesConflicts => true;
+
     protected override async Task<string[]> PrepareAsync(ClientFolder folder)
     {
         await NodePackage.InstallWithLibrariesAsync(folder, "vendure");
