@@ -117,6 +117,9 @@ public sealed class CcrServer : IAsyncDisposable, ISessionEvents
             case BranchMessage order:
                 _work.Order(session, order);
                 break;
+            case WaitNotice { Branch: { } id, Report.Proofs: { } note } notice:
+                _options.Client?.ProofsReceived?.Invoke(new(session, notice.Action, id), notice.Report.Sender, note);
+                break;
             case WaitNotice { Branch: { } id } notice when _work.Find(new(notice.Action, id)) is { } branch:
                 WaitChannel.Of(branch).Receive(notice.Report);
                 break;

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Diagnostics.CodeAnalysis;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -11,6 +12,7 @@ namespace Ccr.Resources.Xa;
 /// Watches a database while one of its standbys may lack what this process has ended there (ADR 0046). After a failover
 /// it ends the branches that are prepared again, and has the manager record the commits that are lost.
 /// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "The semaphore has no wait handle.")]
 internal sealed class FailoverRepair(XaDatabase database)
 {
     private const int GuidLength = 36;
@@ -22,6 +24,7 @@ internal sealed class FailoverRepair(XaDatabase database)
     private const int BusyPauseMs = 200, IdlePauseMs = 1_000, BusyMs = 10_000;
 
     private readonly Lock _lock = new();
+    private readonly SemaphoreSlim _reporting = new(1);
     private volatile CcrClient? _client;
     private long _usedAtMs;
     private bool _isRunning, _isRepairDue;
@@ -40,6 +43,11 @@ internal sealed class FailoverRepair(XaDatabase database)
         if (_client != client)
         {
             (_client, watch.FailedOver) = (client, OnFailover);
+        }
+
+        if (branch.Commits)
+        {
+            database.Proofs?.Committed(branch.Replication);
         }
 
         bool isLate = branch.Replication.Reign?.End is not null;
@@ -108,10 +116,9 @@ internal sealed class FailoverRepair(XaDatabase database)
     {
         using Deadline deadline = new(Databases.DatabaseLimits.Patience, database.Time);
         using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
-        if (repairs && watch.Ended.FindLoss() is { } loss)
+        if (repairs)
         {
-            await ReportAsync(client, loss.Text, deadline.Token).ConfigureAwait(false);
-            watch.Ended.Forget(loss);
+            await ReportLossAsync(client, deadline.Token).ConfigureAwait(false);
         }
 
         // Transactions that wait for the locks of a branch may have the whole pool.
@@ -129,6 +136,17 @@ internal sealed class FailoverRepair(XaDatabase database)
         Task scan = !repairs ? Task.CompletedTask
             : client.Questions.AskAsync<Accomplished, ScanDatabases>(at => new(at), deadline.Token);
         await scan.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>Has the manager record the commits of this process that are known to be lost, once.</summary>
+    public async Task ReportLossAsync(CcrClient client, CancellationToken cancel)
+    {
+        using SemaphoreLease turn = await _reporting.EnterAsync(cancel).ConfigureAwait(false);
+        if (database.Standbys!.Ended.FindLoss() is { } loss)
+        {
+            await ReportAsync(client, loss.Text, cancel).ConfigureAwait(false);
+            database.Standbys.Ended.Forget(loss);
+        }
     }
 
     /// <summary>The manager leaves these branches alone, because their IDs are still leased to this process.</summary>

@@ -29,7 +29,10 @@ internal sealed partial class TwoPhaseBranch
     private async ValueTask<AloneEnd> EndAloneAsync(
         OnePhaseResult result, long sent, ServerLook? before, StandbyWatch.Wait wait, CancellationToken cancellation)
     {
-        if (HasConsequences && (result.Note.Xid != 0 || HasReceived))
+        // MySQL does not say whether a branch has written.
+        bool mayHaveWritten = result.Note.Xid != 0
+            || (Database.Standbys is { IsReadWithWrite: false } && !Branch.IsReadOnly);
+        if (HasConsequences && (mayHaveWritten || HasReceived))
         {
             result = await AfterCommitAsync(result, wait).ConfigureAwait(false);
         }

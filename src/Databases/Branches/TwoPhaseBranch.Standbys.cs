@@ -1,3 +1,5 @@
+using Ccr.Client.Waits;
+using Ccr.Databases.Contracts.Standbys;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Resources.Xa;
@@ -9,6 +11,7 @@ internal sealed partial class TwoPhaseBranch
     private Replication _replication;
 
     private string? _senders;
+    private Stamp? _before;
 
     /// <summary>True if its commit acknowledges a message, even though it may have written nothing.</summary>
     public bool HasReceived { get; set; }
@@ -20,7 +23,12 @@ internal sealed partial class TwoPhaseBranch
     private Refusal? WhyNotAlone =>
         HasConsequences && !Branch.IsReadOnly ? Database.Sessions.Guard?.WhyNoConsequences(Inner) : null;
 
-    private StandbyWatch.Wait BeginWait() => Database.Standbys?.Begin() ?? default;
+    /// <summary>Recovery repeats a lost COMMIT PREPARED, so only a stamp before the PREPARE shows a loss.</summary>
+    private StandbyWatch.Wait BeginWait()
+    {
+        _before = MayBePrepared || Branch.IsReadOnly ? _before : Database.Proofs?.Begin();
+        return Database.Standbys?.Begin() ?? default;
+    }
 
     private async ValueTask<Client.AloneEnd> RefuseAsync(Refusal why)
     {
@@ -42,7 +50,18 @@ internal sealed partial class TwoPhaseBranch
     {
         try
         {
-            _replication = await wait.EndAsync(Inner, _senders = senders, cancellation).ConfigureAwait(false);
+            _replication = await wait.EndAsync(Inner, _senders = senders, cancellation).ConfigureAwait(false) with
+            {
+                Before = _before,
+            };
+            if (_replication.LeavesOut && Database.Proofs is { } proofs)
+            {
+                // The other parts may have ended when a prepared branch commits.
+                _replication = await proofs
+                    .CoverAsync(_replication, MayBePrepared ? null : ProofChannel.Of(Branch.Action, Branch.Context))
+                    .ConfigureAwait(false);
+            }
+
             return null;
         }
         catch (Exception e)
@@ -75,7 +94,9 @@ internal sealed partial class TwoPhaseBranch
     /// </summary>
     private async ValueTask<EndResult> CommitPreparedAsync(CancellationToken cancellation)
     {
-        bool waits = Branch.Action?.Enlisted.Overdue is null && Database.Standbys is { IsAsynchronous: true };
+        // A semi-synchronous replica may be given up during this very commit.
+        bool waits = Branch.Action?.Enlisted.Overdue is null
+            && Database.Standbys is { IsAsynchronous: true } or { IsReadWithWrite: false, HasStandbys: true };
         (StandbyWatch.Wait wait, Replication prepared) = (waits ? BeginWait() : default, _replication);
         EndResult result =
             await Dialect.EndPreparedAsync(Inner, _name, commits: true, _session, cancellation).ConfigureAwait(false);

@@ -94,7 +94,7 @@ internal sealed partial class XaBranch
     internal AtomicAction? Action { get; private init; }
 
     /// <summary>The branch of a service's caller, where this one belongs to that.</summary>
-    private BranchContext? Context { get; init; }
+    internal BranchContext? Context { get; private init; }
 
     private TwoPhaseBranch Preparable =>
         TwoPhase ?? throw new NotSupportedException($"{Database} is a one-phase database, and cannot prepare.");

@@ -174,7 +174,7 @@ public abstract partial class XaDialect
     internal virtual Task AwaitStandbysAsync(DbConnection connection, CancellationToken cancel) => Task.CompletedTask;
 
     /// <summary>Null unless Ccr can wait for standbys that the server does not wait for.</summary>
-    internal virtual StandbySql? Standbys => null;
+    internal virtual StandbySql? StandbysOf(TimeProvider time) => null;
 
     /// <summary>Overrides the server's defaults in a session that only the manager uses.</summary>
     internal virtual Task SetUpOwnSessionAsync(DbConnection connection, CancellationToken cancel) => Task.CompletedTask;

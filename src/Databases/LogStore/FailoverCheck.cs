@@ -90,7 +90,7 @@ internal sealed class FailoverCheck(SlotTable table, StoreSql sql, StoreReports 
 
         ServerState server = table.Server;
         _last = new Reading(origin, own);
-        _hadStandby |= server is { IsSynchronous: false, StandbyNames: [_, ..] };
+        _hadStandby |= table.HasAsynchronousStandby;
         _history = _history.With(
             new PrimaryReading(Timeline, server.IsSynchronous, server.StandbyNames) { Reserved = _oids.Of(server) });
         if (_oids.IsDue(server with { IsSynchronous = _history.WaitsForEveryStandby }, Timeline))

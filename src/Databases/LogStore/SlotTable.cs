@@ -23,6 +23,11 @@ internal sealed class SlotTable(
     /// <summary>The server's state at the last heartbeat that read a row.</summary>
     public ServerState Server { get; private set; } = ServerState.Unknown;
 
+    /// <summary>True if the server has a standby for which it does not wait itself.</summary>
+    public bool HasAsynchronousStandby => Server == ServerState.Unknown
+        ? databases.Standbys is { IsAsynchronous: true }
+        : Server is { IsSynchronous: false, StandbyNames: [_, ..] };
+
     private string FromOwnRows => $"FROM {_sql.Slots} WHERE application = '{application}'";
 
     private string All => $"SELECT {SlotRow.Columns}, {_sql.HasSession} {FromOwnRows}";

@@ -102,7 +102,7 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
         }
 
         // Each batch is checked only once. A store that loses the batch later also loses this heartbeat.
-        bool hasStandby = _store.Table.Server is { IsSynchronous: false, StandbyNames: [_, ..] };
+        bool hasStandby = _store.Table.HasAsynchronousStandby;
         bool hasLostWrites = !_beats.TryAdd(row.Beat, _store.Table.Origin, hasStandby) || row.Position < position
             || (filled > _checked && _store.Table.IsEmpty(Node, filled, cancel));
         _checked = filled;

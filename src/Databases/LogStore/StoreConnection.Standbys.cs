@@ -23,7 +23,9 @@ internal sealed partial class StoreConnection
             return write();
         }
 
-        string senders = _senders ??= Blocking.Run(new ValueTask<string>(watch.SendersAsync(Query)));
+        StandbyQuery query = new(
+            () => _connection, statements => Task.FromResult(Run(statements, StandbyQuery.TextsOf, cancel)));
+        string senders = _senders ??= Blocking.Run(new ValueTask<string>(watch.SendersAsync(query)));
         try
         {
             if (!write())
@@ -31,7 +33,7 @@ internal sealed partial class StoreConnection
                 return false;
             }
 
-            Blocking.Run(watch.AwaitAsync(Query, senders, shares: false, cancel));
+            Blocking.Run(watch.AwaitAsync(query, senders, shares: false, cancel));
             return true;
         }
         catch (Exception e) when (XaDialect.IsOfDriver(e))
@@ -39,8 +41,6 @@ internal sealed partial class StoreConnection
             _senders = null;
             throw e as IOException ?? new IOException(e.Message, e);
         }
-
-        Task<string> Query(string statements) => Task.FromResult(Run(statements, row => row.Text(0), cancel)[^1]);
     }
 
     /// <summary>The heartbeat shows a new standby, but only a reading shows whether it has to be waited for.</summary>

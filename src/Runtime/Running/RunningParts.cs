@@ -2,6 +2,7 @@ using System.Data.Common;
 using Ccr.Client;
 using Ccr.Client.Settings;
 using Ccr.Common.Time;
+using Ccr.Databases.Branches.Proofs;
 using Ccr.Messaging;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Databases;
@@ -114,8 +115,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
         Questions = Keep(new ManagerQueries(() => Layout.ManagerSocket, Time));
         await Task.WhenAll(setup.Registered.Zip(reached, (one, app) => CheckRecoveryAsync(one.Name, app, cancellation)))
             .ConfigureAwait(false);
-        await Keep(new GapKeeper(setup, (one, cancel) => ConnectAsync(survey, one, cancel)))
-            .StartAsync(looks: !(await Task.WhenAll(reached).ConfigureAwait(false)).Contains(false))
+        await StartProofsAsync(survey, looks: !(await Task.WhenAll(reached).ConfigureAwait(false)).Contains(false))
             .ConfigureAwait(false);
         ProveDrivers(survey);
         if (lifetime is null)
@@ -226,6 +226,18 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
     {
         _started.Push(part);
         return part;
+    }
+
+    private Task StartProofsAsync(StoreSurvey survey, bool looks)
+    {
+        ProvedApplication application = new(
+            setup.Settings.Application ?? setup.Program,
+            [.. setup.Registered.Where(one => !one.IsReadOnly && !one.Risks.IsDisposable(one.Name))],
+            [.. setup.Settings.Services.Keys], setup.Tenants is { } tenants ? tenants.FindAsync : null);
+        ProofKeeper proofs = Keep(new ProofKeeper(
+            application, Client, new((one, cancel) => ConnectAsync(survey, one, cancel), Time), setup.Logger));
+        setup.Tenants?.ProveBy(proofs);
+        return proofs.StartAsync(looks);
     }
 
     private void ProveDrivers(StoreSurvey survey)

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Ccr.CcrManager;
 using Ccr.Client;
 using Ccr.Common.Utilities;
+using Ccr.Databases.Branches.Proofs;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
 using Ccr.SystemTransactions;
@@ -26,6 +27,7 @@ internal sealed class TenantPools : IAsyncDisposable
     private readonly CcrSetup _setup;
     private readonly XaDatabase[] _configured;
     private ManagerHost? _manager;
+    private ProofKeeper? _proofs;
     private Task _closing = Task.CompletedTask;
 
     public TenantPools(CcrSetup setup)
@@ -53,6 +55,15 @@ internal sealed class TenantPools : IAsyncDisposable
         TimeSpan interval = TimeSpan.FromMilliseconds(IdleMs / 2);
         _closing = new PeriodicJob("closing unused connections", interval, _setup.Time, _setup.Logger)
             .RunAsync(CloseUnusedAsync, _stopping.Token);
+    }
+
+    public void ProveBy(ProofKeeper proofs)
+    {
+        lock (_lock)
+        {
+            _proofs = proofs;
+            _all.Values.ToList().ForEach(one => proofs.Add(one.Database));
+        }
     }
 
     /// <summary>
@@ -106,6 +117,7 @@ internal sealed class TenantPools : IAsyncDisposable
             (made.IsTenant, made.Related, made.Marks) = (true, _configured, _setup.Marks);
             made.AcceptedRisks = _setup.Recovery.AcceptedRisks;
             Attach(made);
+            _proofs?.Replace(before?.Database, made);
             _byNameOnServer[$"{DatabasePlace.Of(made).Database}"] = made;
             before?.Database.Pool.Driver.Clear();
             return _all[name] = new Entry(tenant.Definition, made);

@@ -2,6 +2,7 @@ using System.Data;
 using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
 using Ccr.Client;
+using Ccr.Databases.Branches.Proofs;
 using Ccr.Protocol;
 
 namespace Ccr.Resources.Xa;
@@ -59,7 +60,7 @@ public sealed class XaDatabase
         Decider = new Decider(this);
         Choice = new DeciderChoice(this);
         Repair = new FailoverRepair(this);
-        Standbys = dialect?.Standbys is { } sql ? new StandbyWatch(name, sql, () => Risks, Time) : null;
+        Standbys = dialect?.StandbysOf(Time) is { } sql ? new StandbyWatch(name, sql, () => Risks, Time) : null;
         bool hasOneWriter = local is { HasOneWriter: true };
         Pool = new PoolQueue(new DriverPool(this, settings, hasOneWriter));
         ReadPool = hasOneWriter ? new PoolQueue(new DriverPool(this, settings)) : Pool;
@@ -217,6 +218,9 @@ public sealed class XaDatabase
 
     /// <summary>Null unless the database belongs to a runtime.</summary>
     internal MarkKeeper? Marks { get; set; }
+
+    /// <summary>Null unless the database belongs to a running runtime, and its data must not be lost.</summary>
+    internal ProofWriter? Proofs { get; set; }
 
     /// <summary>A manager in this process revokes the registration when it stops recovering the database.</summary>
     internal bool IsRecoveredFor(AtomicAction action) => (action.Client.Host ?? Host)?.Identity == action.Manager

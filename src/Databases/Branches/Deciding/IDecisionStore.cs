@@ -31,11 +31,17 @@ internal interface IDecisionStore
     /// <summary>Writes or renews a <see cref="ProcessMark"/>, and deletes the marks that are no longer kept.</summary>
     Task WriteMarkAsync(DbConnection connection, Guid key, int ageSeconds);
 
-    /// <summary>The keys of all <see cref="StandbyGap"/>s. There are none without a table.</summary>
-    Task<IReadOnlyList<Guid>> ReadGapsAsync(DbConnection connection, CancellationToken cancel);
+    /// <summary>True if the table exists, and the user may read it.</summary>
+    Task<bool> MayReadAsync(DbConnection connection, CancellationToken cancel);
 
-    /// <summary>Adds and deletes gaps in one transaction. It can be repeated.</summary>
-    Task ChangeGapsAsync(DbConnection connection, Guid[] added, Guid[] deleted, CancellationToken cancel);
+    /// <summary>The keys of the rows in a range that are not "committed", such as stamps and proofs.</summary>
+    Task<List<Guid>> ReadKeysAsync(DbConnection connection, (Guid First, Guid Last) range, CancellationToken cancel);
+
+    /// <summary>Deletes and adds such rows in one transaction. It can be repeated.</summary>
+    Task ChangeKeysAsync(DbConnection connection, Guid[] added, Guid[] deleted, CancellationToken cancel);
+
+    /// <summary>Replaces one such row. Returns false, and adds nothing, if the row is missing.</summary>
+    Task<bool> ReplaceKeyAsync(DbConnection connection, Guid old, Guid key, CancellationToken cancel);
 
     /// <summary>What names of branches call the database; 0: it has decided nothing.</summary>
     Task<ulong> IdentityAsync(DbConnection connection, string name, CancellationToken cancel);

@@ -35,7 +35,7 @@ public readonly record struct OnePhaseResult(
     /// <summary>A position in the WAL after the transaction's writes, and before its commit. 0: not read.</summary>
     internal long Position { get; init; }
 
-    /// <summary>The value of <see cref="StandbySql.Senders"/>, or null if it was not read.</summary>
+    /// <summary>The value of <see cref="StandbySql.SendersAsync"/>, or null if it was not read.</summary>
     internal string? Senders { get; init; }
 
     /// <summary>

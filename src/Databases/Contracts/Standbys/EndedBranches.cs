@@ -43,6 +43,9 @@ internal sealed class EndedBranches(string database, TimeProvider time)
     private long? _endedAtMs;
     private (long Position, long AtMs, bool IsRecorded)? _unconfirmed;
 
+    /// <summary>When the manager last recorded a loss of these branches.</summary>
+    public DateTimeOffset ReportedAt { get; private set; }
+
     /// <summary>True while a standby may lack the end of a branch.</summary>
     public bool IsUnconfirmed
     {
@@ -134,6 +137,7 @@ internal sealed class EndedBranches(string database, TimeProvider time)
             _recent.Clear();
             Array.ForEach(left, _recent.Enqueue);
             _samples.RemoveAll(reported.Contains);
+            ReportedAt = time.GetUtcNow();
         }
     }
 
@@ -162,9 +166,9 @@ internal sealed class EndedBranches(string database, TimeProvider time)
         DateTimeOffset from = !hasGaps ? lost.Min(one => one.At)
             : _samples[first < 0 ? _samples.Count - 1 : Math.Max(0, first - 1)].At;
         string[] actions = [.. lost.Select(one => one.Action.ToString()).Distinct()];
-        return $"A failover of {database} has promoted a server that was behind. The transactions that this process "
-            + $"committed from {TextOf(from)} to {TextOf(lost.Max(one => one.At))} UTC may be missing there, while "
-            + "other databases keep them and their messages were sent. Compare the data. They include "
+        return $"A failover of {database} or a restore has left a server that is behind. The transactions that this "
+            + $"process committed from {TextOf(from)} to {TextOf(lost.Max(one => one.At))} UTC may be missing there, "
+            + "while other databases keep them and their messages were sent. Compare the data. They include "
             + string.Join(", ", actions.Take(NamedMax))
             + (actions.Length > NamedMax ? $", and {actions.Length - NamedMax} more." : ".");
     }

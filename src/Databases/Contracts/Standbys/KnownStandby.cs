@@ -8,6 +8,7 @@ internal enum StandbyTrouble
     Unreadable,
     Behind,
     Slow,
+    Stuttering,
     Disconnected,
 }
 
@@ -31,19 +32,29 @@ internal sealed class KnownStandby(Receiver receiver)
 
     private const uint LastFive = 0b11111;
 
-    private long _timed, _timedAtMs, _slowAtMs;
+    /// <summary>It is also left out when slow positions have taken half of this time, until they take a quarter.</summary>
+    private const int WindowMs = 20_000;
+
+    private readonly Queue<(long AtMs, long LateMs)> _delays = [];
+
+    private long _timed, _timedAtMs, _slowAtMs, _lateMs;
     private uint _slowBits;
-    private bool _isTimedSlow, _isGone, _isBehind = receiver.Kind == ReceiverKind.CatchingUp;
+    private bool _isTimedSlow, _stutters, _isBehind = receiver.Kind == ReceiverKind.CatchingUp;
+    private bool _isGone = receiver.Kind == ReceiverKind.Missing;
 
     public Receiver Last { get; private set; } = receiver;
 
     /// <summary>When a reading first lacked it. Null while it is connected.</summary>
     public long? LeftAtMs { get; private set; }
 
+    /// <summary>The server's entry for it, while it is missing there.</summary>
+    public Receiver? Expected { get; set; }
+
     public StandbyTrouble Trouble => _isGone ? StandbyTrouble.Disconnected
         : Last.Position == 0 ? StandbyTrouble.Unreadable
         : _isBehind ? StandbyTrouble.Behind
         : BitOperations.PopCount(_slowBits & LastFive) >= 3 ? StandbyTrouble.Slow
+        : _stutters ? StandbyTrouble.Stuttering
         : StandbyTrouble.None;
 
     /// <summary>
@@ -64,7 +75,8 @@ internal sealed class KnownStandby(Receiver receiver)
     public void Take(Receiver now, long flushed, long beganMs, long endedMs)
     {
         // After a reconnect the position is unknown until the standby's first reply.
-        now = now.Position == 0 ? now with { Position = Last.Position } : now;
+        now = now with { Position = flushed == 0 ? 0 : now.Position == 0 ? Last.Position : now.Position };
+        _timed = Math.Min(_timed, flushed); // the primary's log may have been reset
         (Last, LeftAtMs, _isBehind, _isGone) = (now, null, _isBehind || _isGone, false);
         if (now.Position < _timed)
         {
@@ -72,10 +84,11 @@ internal sealed class KnownStandby(Receiver receiver)
             _slowBits = lateMs > SlowMs && !_isTimedSlow ? (_slowBits << 1) | 1 : _slowBits;
             _isTimedSlow |= lateMs > SlowMs;
             _slowAtMs = _isTimedSlow ? endedMs : _slowAtMs;
-            _isBehind |= lateMs >= StallMs;
+            (_isBehind, _lateMs) = (_isBehind || lateMs >= StallMs, lateMs);
             return;
         }
 
+        CountDelay(endedMs);
         bool wasTimely = _timed > 0 && !_isTimedSlow, hasAll = now.Position >= flushed;
         _slowBits <<= wasTimely && endedMs - _timedAtMs <= SlowMs ? 1 : 0;
         _isBehind &= !wasTimely && !hasAll;
@@ -85,5 +98,27 @@ internal sealed class KnownStandby(Receiver receiver)
         }
 
         (_timed, _timedAtMs, _isTimedSlow) = (hasAll || now.Position == 0 ? 0 : flushed, endedMs, false);
+    }
+
+    /// <summary>A longer delay than a stall has left the standby out, and has made no commit wait.</summary>
+    private void CountDelay(long nowMs)
+    {
+        if (_isTimedSlow)
+        {
+            _delays.Enqueue((nowMs, Math.Min(_lateMs, StallMs)));
+        }
+
+        while (_delays.TryPeek(out (long AtMs, long) oldest) && nowMs - oldest.AtMs > WindowMs)
+        {
+            _delays.Dequeue();
+        }
+
+        // A standby that is always slow has its own rule, which lets it return sooner.
+        if (Trouble == StandbyTrouble.Slow)
+        {
+            _delays.Clear();
+        }
+
+        _stutters = _delays.Sum(one => one.LateMs) >= WindowMs / (_stutters ? 4 : 2);
     }
 }

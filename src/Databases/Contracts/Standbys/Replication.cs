@@ -1,3 +1,5 @@
+using Ccr.Databases.Contracts.Standbys;
+
 namespace Ccr.Resources.Xa;
 
 /// <summary>One timeline of a server, and what the next primary has kept of it.</summary>
@@ -24,6 +26,11 @@ internal sealed record Succession(int Timeline, long Replayed, long Certain, boo
     /// <param name="confirmed">The position that all standbys of the old primary had.</param>
     public static Succession? Of(ServerTimeline before, ServerTimeline now, long confirmed)
     {
+        if (!now.IsNumbered)
+        {
+            return new(now.Number, long.MaxValue, confirmed, IsExact: false);
+        }
+
         bool isExact = now.Number == before.Number + 1 && now.Replayed > 0;
         long replayed = now.Replayed > 0 ? now.Replayed : long.MaxValue;
         return before.Number > 0 && now.Number > before.Number && now.System == before.System
@@ -42,12 +49,19 @@ internal readonly record struct Replication(Reign? Reign, long Position, bool Is
     /// <summary>A flush can end inside a record only at the end of a page. Replay stops before such a record.</summary>
     private const int PageBytes = 8_192;
 
-    /// <summary>True if a promoted server may lack the write.</summary>
-    public bool MayBeLost => Reign?.End is { } end
-        && (IsComplete ? Position > end.Replayed && Position % PageBytes != 0 : Position > end.Certain);
+    /// <summary>A stamp that precedes the write in the server's log, or null.</summary>
+    public Stamp? Before { get; init; }
+
+    /// <summary>A stamp that follows the write. Null unless a standby was left out.</summary>
+    public Stamp? After { get; init; }
+
+    public bool LeavesOut => Reign is not null && !IsComplete;
+
+    /// <summary>True if a promoted or restored server may lack the write.</summary>
+    public bool MayBeLost => (After ?? Before) is { IsLost: true } || (After is null && Reign?.End is { } end
+        && (IsComplete ? Position > end.Replayed && Position % PageBytes != 0 : Position > end.Certain));
 
     /// <summary>The timeline of a promoted server that certainly has the write, or null.</summary>
-    public int? KeptOn => IsRead && Reign?.End is { IsExact: true } end && Position <= end.Replayed
-        ? end.Timeline
-        : null;
+    public int? KeptOn =>
+        IsRead && !MayBeLost && Reign?.End is { IsExact: true } end && Position <= end.Replayed ? end.Timeline : null;
 }

@@ -5,25 +5,22 @@ using Ccr.Protocol.Names;
 namespace Ccr.Resources.Xa;
 
 /// <summary>
-/// The record that commits in a database went on without a standby (ADR 0046). It is a row that is not "committed" in
-/// the decision tables of the other databases, so it needs no further grant, and earlier releases ignore it. In format
-/// 1, its key has the letters "cg1", and then the four values below in 16, 8, 32 and 48 bits.
+/// What release 0.7.0 stores when commits in a database go on without a standby (ADR 0046). It is a row of the decision
+/// tables of the other databases. In format 1, its key has the letters "cg1", and then the four values below in 16, 8,
+/// 32 and 48 bits.
 /// </summary>
 /// <param name="Server">A hash of the database's name and of its server's system identifier.</param>
 /// <param name="Timeline">The last 8 bits of the timeline.</param>
 /// <param name="SinceSeconds">The Unix time of the first such commit.</param>
 /// <param name="End">
-/// While the gap is open: a set bit, a WAL position behind its first commit in KiB, and 7 random bits. Afterwards, an
-/// eighth of a WAL position behind its commits.
+/// While the gap is open: its highest bit is set. Afterwards, an eighth of a WAL position behind its commits.
 /// </param>
 internal readonly record struct StandbyGap(ushort Server, byte Timeline, uint SinceSeconds, ulong End)
 {
-    /// <summary>The condition that selects all gaps of format 1.</summary>
-    public const string Rows = "action BETWEEN '63673100-0000-0000-0000-000000000000' "
-        + "AND '636731ff-ffff-ffff-ffff-ffffffffffff' AND NOT committed";
+    public const uint Prefix = 0x636731;
 
     private const ulong OpenBit = 1UL << 47;
-    private const int RecordAlignment = 8, KiB = 1024, RandomBits = 7;
+    private const int RecordAlignment = 8;
 
     public bool IsOpen => End >= OpenBit;
 
@@ -42,11 +39,6 @@ internal readonly record struct StandbyGap(ushort Server, byte Timeline, uint Si
             return new Guid(key, bigEndian: true);
         }
     }
-
-    public static StandbyGap Open(
-        string database, ServerTimeline server, DateTimeOffset now, long position, byte random) => new(
-        HashOf(database, server), unchecked((byte)server.Number), (uint)now.ToUnixTimeSeconds(),
-        OpenBit | Math.Min((((ulong)position + KiB - 1) / KiB) << RandomBits, OpenBit - 1) | ((ulong)random >> 1));
 
     public static StandbyGap OfKey(Guid key)
     {
@@ -67,13 +59,6 @@ internal readonly record struct StandbyGap(ushort Server, byte Timeline, uint Si
     /// <summary>True if a promoted server has all commits of the gap. It reports only its last recovery.</summary>
     public bool IsKeptBy(string database, ServerTimeline now) =>
         !IsOpen && PromotionsUntil(database, now) == 1 && (ulong)now.Replayed / RecordAlignment >= End;
-
-    /// <summary>
-    /// True if a promoted server has the first commit of an open gap. A gap does not outlast a start of its server. So
-    /// a clean shutdown at the end of the replayed WAL proves that all its commits are there.
-    /// </summary>
-    public bool HasBegunIn(string database, ServerTimeline now) => IsOpen && PromotionsUntil(database, now) == 1
-        && (ulong)now.Replayed / KiB >= (End - OpenBit) >> RandomBits;
 
     private static ushort HashOf(string database, ServerTimeline server) =>
         unchecked((ushort)StableHash.Of64(Encoding.UTF8.GetBytes($"{server.System}/{database}")));

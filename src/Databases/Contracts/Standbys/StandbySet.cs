@@ -7,6 +7,9 @@ internal sealed class StandbySet(string database, string howToGrant)
 {
     private readonly List<KnownStandby> _all = [];
 
+    /// <summary>The slots of ignored standbys. Such a slot does not show its standby's name while it is inactive.</summary>
+    private readonly HashSet<string> _ignoredSlots = [];
+
     /// <summary>The position that all standbys have for which commits wait.</summary>
     public long Awaited { get; private set; } = long.MaxValue;
 
@@ -15,9 +18,6 @@ internal sealed class StandbySet(string database, string howToGrant)
 
     /// <summary>True if the server has no standby, or waits for all of them itself.</summary>
     public bool NeedsNoWait { get; private set; } = true;
-
-    /// <summary>How many standbys have left, and count as removed.</summary>
-    public int Forgotten { get; private set; }
 
     public bool IsEmpty => _all.Count == 0;
 
@@ -33,22 +33,25 @@ internal sealed class StandbySet(string database, string howToGrant)
     public void Take(StandbyReading reading, Func<Receiver, bool> isIgnored, long beganMs, long endedMs)
     {
         _all.RemoveAll(one => isIgnored(one.Last));
-        foreach (KnownStandby known in _all.Where(one => reading.Receivers.All(now => now.Process != one.Last.Process)))
+        Receiver[] connected = Array.FindAll(reading.Receivers, one => one.Kind != ReceiverKind.Missing);
+        foreach (KnownStandby known in _all.Where(one => connected.All(now => now.Process != one.Last.Process)))
         {
             known.Miss(beganMs, endedMs);
         }
 
-        foreach (Receiver now in reading.Receivers)
+        foreach (Receiver now in connected)
         {
             KnownStandby? known = _all.Find(one => one.LeftAtMs is null && one.Last.Process == now.Process);
             if (now.Kind == ReceiverKind.Other || isIgnored(now))
             {
-                _all.RemoveAll(one => one == known);
+                _all.RemoveAll(one => one == known || one.Expected?.Slot == now.Slot);
+                _ignoredSlots.UnionWith(isIgnored(now) ? [now.Slot] : []);
                 continue;
             }
 
             // A standby that reconnects has a new process.
-            known ??= _all.Find(one => one.LeftAtMs is not null && one.Last.Name == now.Name);
+            known ??= _all.Find(one => one.Expected?.Slot == now.Slot)
+                ?? _all.Find(one => one.LeftAtMs is not null && one.Last.Name == now.Name);
             if (known is null)
             {
                 _all.Add(known = new KnownStandby(now));
@@ -57,8 +60,12 @@ internal sealed class StandbySet(string database, string howToGrant)
             known.Take(now, reading.Flushed, beganMs, endedMs);
         }
 
+        TakeMissing(
+            [.. reading.Receivers.Except(connected).Where(one => !isIgnored(one) && !_ignoredSlots.Contains(one.Slot))],
+            beganMs, endedMs);
+
         // A receiver that has left without a position may have been any tool.
-        Forgotten += _all.RemoveAll(one => one.LeftAtMs is { } left
+        _all.RemoveAll(one => one is { Expected: null, LeftAtMs: { } left }
             && (endedMs - left >= KnownStandby.ForgottenMs || one.Last.Position == 0));
         NeedsNoWait = _all.TrueForAll(one => one is { LeftAtMs: null, Last.Kind: ReceiverKind.Synchronous });
         (Awaited, Confirmed) = (long.MaxValue, long.MaxValue);
@@ -75,7 +82,8 @@ internal sealed class StandbySet(string database, string howToGrant)
         string[] reasons = NeedsNoWait ? [] :
         [
             .. _all.Where(one => one.Trouble != StandbyTrouble.None
-                && !(nowMs - one.LeftAtMs >= KnownStandby.ForgottenMs)).Select(Describe).Distinct(),
+                && (one.Expected is not null || !(nowMs - one.LeftAtMs >= KnownStandby.ForgottenMs)))
+                .Select(Describe).Distinct(),
         ];
         return reasons.Length == 0 ? null : string.Join(' ', reasons);
     }
@@ -84,12 +92,31 @@ internal sealed class StandbySet(string database, string howToGrant)
     private static string NameOf(Receiver one) =>
         Printable.Of(one is { Name: "" or "walreceiver", Slot: [_, ..] } ? one.Slot : one.Name);
 
+    /// <summary>A standby stays while the server expects it. It is removed when the server has ceased to.</summary>
+    private void TakeMissing(Receiver[] missing, long beganMs, long endedMs)
+    {
+        _all.RemoveAll(one => one is { LeftAtMs: not null, Expected: { } before }
+            && missing.All(now => now.Slot != before.Slot));
+        _all.ForEach(one => one.Expected = null);
+        foreach (Receiver now in missing)
+        {
+            if (_all.Find(one => one.LeftAtMs is not null && one.Last.Slot == now.Slot) is not { } known)
+            {
+                _all.Add(known = new KnownStandby(now));
+                known.Miss(beganMs, endedMs);
+            }
+
+            known.Expected = now;
+        }
+    }
+
     private string Describe(KnownStandby one)
     {
-        string name = NameOf(one.Last);
-        string why = one.Trouble switch
+        string name = NameOf(one.Expected ?? one.Last);
+        string why = (one.Expected ?? (one.LeftAtMs is null ? one.Last : null))?.Why ?? one.Trouble switch
         {
             StandbyTrouble.Unreadable => $"its position cannot be read. {howToGrant}",
+            StandbyTrouble.Stuttering => "it has lately made commits wait for most of the time.",
             StandbyTrouble.Behind => "it has fallen behind, and has not caught up yet.",
             StandbyTrouble.Slow => $"it is usually more than {KnownStandby.SlowMs} ms behind.",
             _ => "it has disconnected.",

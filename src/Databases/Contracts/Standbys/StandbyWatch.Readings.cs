@@ -29,10 +29,13 @@ internal sealed partial class StandbyWatch
 
     public View? Latest => _view;
 
-    /// <summary>What the gaps of other processes show, or null.</summary>
+    /// <summary>What the stored proofs show, or null.</summary>
     public string? Inherited { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     public bool WasRead => _view is not null;
+
+    /// <summary>True if no recent reading would have shown a standby that is missing.</summary>
+    public bool IsStale => !WasRead || MsSinceReading >= QuietMs;
 
     public long MsSinceReading => time.NowMs() - (_view?.AtMs ?? 0);
 
@@ -65,7 +68,7 @@ internal sealed partial class StandbyWatch
 
         try
         {
-            ServerTimeline now = ServerTimeline.Parse(await query(sql.Timeline).ConfigureAwait(false));
+            ServerTimeline now = await sql.TimelineAsync(query).ConfigureAwait(false);
             _timeline = now.Life == life ? now : throw Replaced();
             return true;
         }
@@ -81,8 +84,8 @@ internal sealed partial class StandbyWatch
     {
         ServerTimeline timeline = _timeline is { } known && known.Life == life ? known : throw Replaced();
         (long number, long beganMs) = (Interlocked.Increment(ref _begun), time.NowMs());
-        StandbyReading reading = StandbyReading.Parse(
-            await query(sql.Reading(pauseMs, hasPositions: timeline.Number > 0)).ConfigureAwait(false));
+        StandbyReading reading = await sql.ReadAsync(query, pauseMs, timeline.Number > 0, IsNeverPromoted)
+            .ConfigureAwait(false);
         View view;
         bool hasFailedOver;
         lock (_lock)
@@ -98,18 +101,16 @@ internal sealed partial class StandbyWatch
             }
 
             hasFailedOver = Follow(timeline);
-            (long nowMs, RiskList accepted) = (time.NowMs(), risks());
+            long nowMs = time.NowMs();
             bool isSafe = IsDeclaredLossless && StandbySql.IsSynchronous(reading.Senders);
-            _standbys.Take(
-                reading, one => isSafe || accepted.IsNeverPromoted(one.Name) || accepted.IsNeverPromoted(one.Slot),
-                beganMs / Patience, nowMs / Patience);
+            _standbys.Take(reading, one => isSafe || IsNeverPromoted(one), beganMs / Patience, nowMs / Patience);
             _view = view = new View(number, nowMs, life, reading.Senders, _reign!, reading.Flushed)
             {
                 Awaited = _standbys.Awaited,
                 Confirmed = _standbys.Confirmed,
                 NeedsNoWait = _standbys.NeedsNoWait,
                 HasStandbys = !_standbys.IsEmpty,
-                Forgotten = _standbys.Forgotten,
+                Timeline = timeline,
             };
             Ended.TakeReading(view.Reign, view.Flushed, view.Confirmed, beganMs);
         }
@@ -118,10 +119,13 @@ internal sealed partial class StandbyWatch
         return view;
     }
 
+    private bool IsNeverPromoted(Receiver one) =>
+        risks() is var accepted && (accepted.IsNeverPromoted(one.Name) || accepted.IsNeverPromoted(one.Slot));
+
     /// <summary>Returns true if this server was promoted in the place of the last one.</summary>
     private bool Follow(ServerTimeline now)
     {
-        if (_reign is { Timeline: var same } && (same.System, same.Number) == (now.System, now.Number))
+        if (_reign is { Timeline: var same } && same.Term == now.Term)
         {
             return false;
         }
@@ -146,7 +150,7 @@ internal sealed partial class StandbyWatch
 
         public bool HasStandbys { get; init; }
 
-        /// <inheritdoc cref="StandbySet.Forgotten"/>
-        public int Forgotten { get; init; }
+        /// <summary>That of <see cref="Reign"/> may be from before a restart.</summary>
+        public required ServerTimeline Timeline { get; init; }
     }
 }

@@ -28,7 +28,7 @@ internal sealed partial class StandbyWatch(string database, StandbySql sql, Func
     private TaskCompletionSource? _reading;
     private long _begun, _askAtMs;
 
-    /// <summary>True if a commit has to read <see cref="StandbySql.Senders"/> along with its statement.</summary>
+    /// <summary>True if a commit has to read the text of <see cref="StandbySql.SendersAsync"/>.</summary>
     public bool MustAsk => Quiet is not { } quiet || StandbySql.HasReceivers(quiet.Senders)
         || time.NowMs() >= Volatile.Read(ref _askAtMs);
 
@@ -38,11 +38,8 @@ internal sealed partial class StandbyWatch(string database, StandbySql sql, Func
     /// <summary>The commits of the application, for the time after a failover.</summary>
     public EndedBranches Ended { get; } = new(database, time);
 
-    /// <summary>
-    /// Stores a <see cref="StandbyGap"/> for a life of the server and a position, before a commit goes on without a
-    /// standby.
-    /// </summary>
-    public Func<Reign, string, long, Task>? Cover { get; set; }
+    /// <inheritdoc cref="StandbySql.IsReadWithWrite"/>
+    public bool IsReadWithWrite => sql.IsReadWithWrite;
 
     /// <summary>The last reading, if that is recent and has shown nothing to wait for.</summary>
     private View? Quiet => _view is { NeedsNoWait: true } view && time.NowMs() - view.AtMs < QuietMs ? view : null;
@@ -55,7 +52,7 @@ internal sealed partial class StandbyWatch(string database, StandbySql sql, Func
     /// </summary>
     public async Task AwaitAsync(DbConnection connection, CancellationToken cancel)
     {
-        StandbyQuery query = QueryOn(connection, cancel);
+        StandbyQuery query = StandbyQuery.On(connection, cancel);
         string senders = await SendersAsync(query).ConfigureAwait(false);
         if (senders != Quiet?.Senders && (StandbySql.HasReceivers(senders) || HasStandbys))
         {
@@ -63,7 +60,7 @@ internal sealed partial class StandbyWatch(string database, StandbySql sql, Func
         }
     }
 
-    public Task<string> SendersAsync(StandbyQuery query) => query($"SELECT {sql.Senders}");
+    public Task<string> SendersAsync(StandbyQuery query) => sql.SendersAsync(query);
 
     /// <summary>The same for a server that has returned <paramref name="senders"/> before or with the write.</summary>
     /// <param name="query">Runs a query on the writer's connection.</param>
@@ -92,20 +89,17 @@ internal sealed partial class StandbyWatch(string database, StandbySql sql, Func
         // For a synchronous standby, the server itself has waited only for the write, and the position may be later.
         return view is { NeedsNoWait: true, HasStandbys: true }
             ? default
-            : new(view.Reign, position, IsRead: true, view.Confirmed >= position);
+            : new(view.Reign, position, IsRead: true, view.NeedsNoWait || (position > 0 && view.Confirmed >= position));
     }
 
     /// <summary>Takes a reading, and waits for nothing. Throws what the driver throws.</summary>
     public async Task RefreshAsync(DbConnection connection, CancellationToken cancel)
     {
-        StandbyQuery query = QueryOn(connection, cancel);
+        StandbyQuery query = StandbyQuery.On(connection, cancel);
         string life = StandbySql.LifeOf(await SendersAsync(query).ConfigureAwait(false));
         await IsReadableAsync(query, life).ConfigureAwait(false);
         await ReadAsync(query, life, 0).ConfigureAwait(false);
     }
-
-    private static StandbyQuery QueryOn(DbConnection connection, CancellationToken cancel) => async text =>
-        (await Sql.RowsAsync(connection, text, static row => row.Text(0), cancel).ConfigureAwait(false))[^1];
 
     private static ExplainedException Replaced() => new(
         RefusalCode.AssociationLost, "The server has restarted or failed over before its standbys had the write.");
@@ -115,11 +109,7 @@ internal sealed partial class StandbyWatch(string database, StandbySql sql, Func
     {
         long written = time.GetTimestamp();
         Replication result = await AwaitAsync(query, senders, shares: true, cancel).ConfigureAwait(false);
-        if (result is { IsComplete: false, Reign: { Timeline.Number: > 0 } reign } && Cover is { } cover)
-        {
-            await cover(reign, StandbySql.LifeOf(senders), result.Position).ConfigureAwait(false);
-        }
-        else if (result.IsComplete && !_isAdvised)
+        if (result.IsComplete && !_isAdvised)
         {
             Count(time.GetElapsedTime(began, written), time.GetElapsedTime(written));
         }
@@ -186,14 +176,37 @@ internal sealed partial class StandbyWatch(string database, StandbySql sql, Func
         /// <param name="cancel">Ends the wait.</param>
         public ValueTask<Replication> EndAsync(DbConnection connection, string? senders, CancellationToken cancel)
         {
-            if (watch is not null && senders is not null && senders != quiet?.Senders)
-            {
-                return watch.AwaitCommitAsync(QueryOn(connection, cancel), senders, began, cancel);
-            }
-
-            watch?.Asked(senders);
-            return new(new Replication(quiet?.Reign, (quiet?.Flushed + 1) ?? 0, IsRead: false, IsComplete: true));
+            return watch is null ? default
+                : watch.IsReadWithWrite ? watch.AfterWriteAsync(connection, senders, quiet, began, cancel)
+                : watch.AskAfterWriteAsync(connection, quiet, began, cancel);
         }
+    }
+
+    private ValueTask<Replication> AfterWriteAsync(
+        DbConnection connection, string? senders, View? quiet, long began, CancellationToken cancel)
+    {
+        if (senders is not null && senders != quiet?.Senders)
+        {
+            return AwaitCommitAsync(StandbyQuery.On(connection, cancel), senders, began, cancel);
+        }
+
+        Asked(senders);
+        return new(new Replication(quiet?.Reign, (quiet?.Flushed + 1) ?? 0, IsRead: false, IsComplete: true));
+    }
+
+    /// <summary>A server without a log is read only when it has taken the place of another one.</summary>
+    private async ValueTask<Replication> AskAfterWriteAsync(
+        DbConnection connection, View? quiet, long began, CancellationToken cancel)
+    {
+        if (sql.ServerOf(connection) is not var (life, hasLog) || (!hasLog && (_view?.Life ?? life) == life))
+        {
+            return default;
+        }
+
+        string? senders = quiet?.Life != life ? $"{life}/?/?"
+            : MustAsk ? await SendersAsync(StandbyQuery.On(connection, cancel)).ConfigureAwait(false)
+            : null;
+        return await AfterWriteAsync(connection, senders, quiet, began, cancel).ConfigureAwait(false);
     }
 
     private void Asked(string? senders)

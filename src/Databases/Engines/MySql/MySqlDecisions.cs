@@ -24,9 +24,9 @@ internal sealed class MySqlDecisions(MySqlDialect dialect, string database) : ID
     private const int ReadOnly = 1792;
     private const int SweptAtOnce = 5_000;
 
-    private const string IsDurable = """
-        SELECT 'yes' FROM DUAL WHERE @@innodb_flush_log_at_trx_commit IN (1, 3) AND (NOT @@log_bin OR @@sync_binlog = 1)
-        LIMIT 1
+    private const string IsDurable = $"""
+        SELECT 'yes' FROM DUAL WHERE @@innodb_flush_log_at_trx_commit IN (1, 3)
+            AND (NOT @@log_bin OR {ServerSettings.SyncsLog} = 1) LIMIT 1
         """;
 
     private readonly string _table = $"`{database.Replace("`", "``", StringComparison.Ordinal)}`.ccr_decisions";
@@ -117,17 +117,31 @@ internal sealed class MySqlDecisions(MySqlDialect dialect, string database) : ID
             MySqlDialect.Commit, default).ConfigureAwait(false);
     }
 
-    public async Task<IReadOnlyList<Guid>> ReadGapsAsync(DbConnection connection, CancellationToken cancel) =>
-        await CommentAsync(connection, cancel).ConfigureAwait(false) is null ? [] : await Sql.RowsAsync(
-            connection, $"SELECT action FROM {_table} WHERE {StandbyGap.Rows} LIMIT {SweptAtOnce}",
-            row => Guid.Parse(row.Text(0)), cancel).ConfigureAwait(false);
+    public async Task<bool> MayReadAsync(DbConnection connection, CancellationToken cancel) =>
+        await CommentAsync(connection, cancel).ConfigureAwait(false) is not null;
 
-    public Task ChangeGapsAsync(DbConnection connection, Guid[] added, Guid[] deleted, CancellationToken cancel) =>
+    /// <summary>A session without autocommit would keep its snapshot.</summary>
+    public Task<List<Guid>> ReadKeysAsync(
+        DbConnection connection, (Guid First, Guid Last) range, CancellationToken cancel) => Sql.RowsAsync(
+        connection,
+        $"SELECT action FROM {_table} WHERE action BETWEEN '{range.First}' AND '{range.Last}' AND NOT committed "
+        + $"LIMIT {int.MaxValue}; {MySqlDialect.Commit}",
+        row => Guid.Parse(row.Text(0)), cancel);
+
+    /// <summary>With REPEATABLE READ, the deletion of a missing row locks a gap. So the insertions come first.</summary>
+    public Task ChangeKeysAsync(DbConnection connection, Guid[] added, Guid[] deleted, CancellationToken cancel) =>
         InTransactionAsync(
             connection,
-            string.Join(';', deleted.Select(key => $"DELETE FROM {_table} WHERE action = '{key}'")
-                .Concat(added.Select(Fence))),
+            string.Join(';', added.Order().Select(key => $"{Row(key, false)} ON DUPLICATE KEY UPDATE asked = asked")
+                .Concat(deleted.Order().Select(key => $"DELETE FROM {_table} WHERE action = '{key}'"))),
             MySqlDialect.Commit, cancel);
+
+    public async Task<bool> ReplaceKeyAsync(DbConnection connection, Guid old, Guid key, CancellationToken cancel) =>
+        await InTransactionAsync(
+            connection,
+            $"UPDATE {_table} SET action = '{key}', at = UTC_TIMESTAMP(6) WHERE action = '{old}'; "
+            + "SELECT ROW_COUNT() LIMIT 1",
+            MySqlDialect.Commit, cancel).ConfigureAwait(false) is [1];
 
     /// <summary>Commits a change that leaves no row, but is in the binary log. Returns the server_id.</summary>
     public async Task<long> CommitProbeAsync(DbConnection connection, CancellationToken cancel)

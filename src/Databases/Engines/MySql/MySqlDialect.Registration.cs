@@ -12,9 +12,6 @@ public sealed partial class MySqlDialect
     private const string NoRecoverRight = "The user lacks the privilege XA_RECOVER_ADMIN, so it sees no prepared "
         + "branches. GRANT XA_RECOVER_ADMIN ON *.* TO it.";
 
-    private const string HasReplicas =
-        "SELECT 1 FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%' LIMIT 1";
-
     /// <inheritdoc/>
     public override async Task<IReadOnlyList<RegistrationFinding>> CheckAtRegistrationAsync(
         DbConnection connection, int branches, CancellationToken cancel = default)
@@ -47,30 +44,13 @@ public sealed partial class MySqlDialect
         Dictionary<string, string> settings = (await Sql.RowsAsync(
             connection,
             "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('innodb_flush_log_at_trx_commit', 'sync_binlog', 'log_bin', "
-            + "'wsrep_on', 'read_only', 'rpl_semi_sync_master_enabled', 'rpl_semi_sync_source_enabled', "
-            + "'performance_schema')",
+            + "'wsrep_on', 'read_only', 'binlog_storage_engine', 'performance_schema')",
             static r => (Name: r.Text(0), Value: r.Text(1)), cancel).ConfigureAwait(false))
             .ToDictionary(s => s.Name, s => s.Value, StringComparer.OrdinalIgnoreCase);
         findings.AddRange(Findings(settings, isMariaDb));
-        if (await Sql.ScalarAsync(connection, HasReplicas, cancel).ConfigureAwait(false) is not null
-            && !await WaitsForReplicaAsync(connection, settings, cancel).ConfigureAwait(false))
-        {
-            findings.Add(new(false, "The server has replicas, and none is synchronous: a failover can lose the latest "
-                + "transactions here while other databases keep them. Use semi-synchronous replication "
-                + "(docs/operations/DBA.md)."));
-        }
-
         findings.AddRange(await RightsAsync(connection, isMariaDb, cancel).ConfigureAwait(false));
         return findings;
     }
-
-    /// <summary>Both ends must enable it: without such a replica, the server stops waiting after a timeout.</summary>
-    private static async Task<bool> WaitsForReplicaAsync(
-        DbConnection connection, Dictionary<string, string> settings, CancellationToken cancel) =>
-        settings.Any(s => s.Key.EndsWith("_enabled", StringComparison.OrdinalIgnoreCase) && !IsOff(s.Value))
-        && (await Sql.RowsAsync(
-            connection, "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_%_clients'", static r => r.Text(1) != "0", cancel)
-            .ConfigureAwait(false)).Contains(true);
 
     private static IEnumerable<RegistrationFinding> Findings(Dictionary<string, string> settings, bool isMariaDb)
     {
@@ -87,7 +67,7 @@ public sealed partial class MySqlDialect
         }
 
         string? lossy = Of("innodb_flush_log_at_trx_commit") is not ("1" or "3") ? "innodb_flush_log_at_trx_commit"
-            : Of("log_bin") == "ON" && Of("sync_binlog") != "1" ? "sync_binlog"
+            : Of("log_bin") == "ON" && Of("sync_binlog") != "1" && Of("binlog_storage_engine") == "" ? "sync_binlog"
             : null;
         if (lossy is not null)
         {

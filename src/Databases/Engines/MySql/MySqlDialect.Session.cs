@@ -1,5 +1,6 @@
 using System.Data;
 using System.Data.Common;
+using Ccr.Databases.Engines.MySql.Replicas;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Resources.Xa;
@@ -81,6 +82,8 @@ public sealed partial class MySqlDialect
             // This server has no Group Replication, or the session's transaction has begun already.
         }
     }
+
+    internal override StandbySql StandbysOf(TimeProvider time) => new MySqlPositions(time);
 
     /// <summary>
     /// A session goes on waiting for the semi-synchronous replica after its client has closed the connection. So it is

@@ -30,7 +30,8 @@ internal sealed class MySqlStore : StoreSql
     private const string Surroundings = """
         SELECT 1 - EXISTS (SELECT 1 FROM information_schema.tables
                 WHERE table_schema = DATABASE() AND table_type = 'BASE TABLE'),
-            IF(@@innodb_flush_log_at_trx_commit IN (1, 3) AND (NOT @@log_bin OR @@sync_binlog = 1), 1, 0),
+            IF(@@innodb_flush_log_at_trx_commit IN (1, 3)
+                AND (NOT @@log_bin OR {ServerSettings.SyncsLog} = 1), 1, 0),
             IF(DATABASE() IS NULL, 0, 1) LIMIT 1
         """;
 

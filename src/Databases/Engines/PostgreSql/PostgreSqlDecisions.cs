@@ -30,22 +30,32 @@ internal sealed class PostgreSqlDecisions(
             connection, () => Sql.ExecuteAsync(connection, replace, default), default);
     }
 
-    public async Task<IReadOnlyList<Guid>> ReadGapsAsync(DbConnection connection, CancellationToken cancel) =>
-        await Sql.ScalarAsync(connection, FormerIdentities.MayRead, cancel).ConfigureAwait(false) is not true
-            ? []
-            : await Sql.RowsAsync(
-                connection, $"SELECT action FROM ccr.decisions WHERE {StandbyGap.Rows}", static row => row.GetGuid(0),
-                cancel).ConfigureAwait(false);
+    public async Task<bool> MayReadAsync(DbConnection connection, CancellationToken cancel) =>
+        await Sql.ScalarAsync(connection, FormerIdentities.MayRead, cancel).ConfigureAwait(false) is true;
 
-    public Task ChangeGapsAsync(DbConnection connection, Guid[] added, Guid[] deleted, CancellationToken cancel)
+    public Task<List<Guid>> ReadKeysAsync(
+        DbConnection connection, (Guid First, Guid Last) range, CancellationToken cancel) => Sql.RowsAsync(
+        connection,
+        $"SELECT action FROM ccr.decisions WHERE action BETWEEN '{range.First}' AND '{range.Last}' AND NOT committed",
+        static row => row.GetGuid(0), cancel);
+
+    public Task ChangeKeysAsync(DbConnection connection, Guid[] added, Guid[] deleted, CancellationToken cancel)
     {
-        string change = string.Join(';', [
-            .. deleted.Select(key => $"DELETE FROM ccr.decisions WHERE action = '{key}'"),
-            .. added.Select(key => "INSERT INTO ccr.decisions (action, committed, forced) "
-                + $"VALUES ('{key}', false, {PostgreSqlStandbys.Forced}) ON CONFLICT (action) DO NOTHING"),
-        ]);
+        string change = string.Join(';', [.. deleted.Order().Select(Deleting), .. added.Order().Select(Adding)]);
         return DecisionTable.InTransactionAsync(connection, () => Sql.ExecuteAsync(connection, change, cancel), cancel);
     }
+
+    public Task<bool> ReplaceKeyAsync(DbConnection connection, Guid old, Guid key, CancellationToken cancel) =>
+        DecisionTable.InTransactionAsync(
+            connection,
+            async () => await Sql.ExecuteAsync(connection, Deleting(old), cancel).ConfigureAwait(false) == 1
+                && await Sql.ExecuteAsync(connection, Adding(key), cancel).ConfigureAwait(false) == 1,
+            cancel);
+
+    private static string Deleting(Guid key) => $"DELETE FROM ccr.decisions WHERE action = '{key}'";
+
+    private static string Adding(Guid key) => "INSERT INTO ccr.decisions (action, committed, forced) "
+        + $"VALUES ('{key}', false, {PostgreSqlStandbys.Forced}) ON CONFLICT (action) DO NOTHING";
 
     public Task<ulong> IdentityAsync(DbConnection connection, string name, CancellationToken cancel) =>
         DecisionTable.IdentityAsync(connection, name, cancel);

@@ -1,4 +1,3 @@
-using System.Data.Common;
 using System.Globalization;
 
 namespace Ccr.Resources.Xa;
@@ -20,15 +19,20 @@ internal sealed class PostgreSqlPositions : StandbySql
     private const string Life = PostgreSqlStandbys.Life, Waits = PostgreSqlStandbys.Waits;
     private const string Slots = "pg_catalog.pg_get_replication_slots()";
 
+    private const string NoSlots =
+        "(SELECT ''::text slot_name, ''::text slot_type, 0 active_pid, NULL::pg_lsn restart_lsn WHERE false)";
+
     /// <summary>The application may have chosen a role with fewer rights.</summary>
     private const string AsLogin = "SELECT concat(pg_catalog.set_config('role', NULL, true)";
 
     /// <summary>
     /// The number of a <see cref="ReceiverKind"/>. An archiver replays nothing, but a role without the right cannot see
-    /// that, so the usual ones are also known by name. If commits wait, an only receiver is the synchronous one.
+    /// that, so the usual ones are also known by name. Every role sees a base backup's progress and its temporary slot.
+    /// Its second connection has the same name. If commits wait, an only receiver is the synchronous one.
     /// </summary>
     private const string Kind = $"""
-        CASE WHEN a.datid IS NOT NULL OR r.state IN ('startup', 'backup')
+        CASE WHEN a.datid IS NOT NULL OR r.state IN ('startup', 'backup') OR s.slot_name ~ '^pg_basebackup_[0-9]+$'
+                OR bool_or(b.pid IS NOT NULL) OVER (PARTITION BY a.application_name)
                 OR r.reply_time IS NOT NULL AND r.replay_lsn IS NULL OR a.application_name IN (
                     'pg_basebackup', 'pg_receivewal', 'barman_receive_wal', 'barman_streaming_backup') THEN 0
             WHEN r.state = 'catchup' THEN 1
@@ -38,31 +42,47 @@ internal sealed class PostgreSqlPositions : StandbySql
     public static PostgreSqlPositions Instance { get; } = new();
 
     /// <summary>The slot of a physical standby follows the position that the standby has flushed.</summary>
-    public static string ReadingQuery { get; } = ReadingOf(
-        "pg_catalog.pg_current_wal_flush_lsn() - '0/0'", "s.slot_name", "coalesce(r.flush_lsn, s.restart_lsn) - '0/0'",
-        $"LEFT JOIN {Slots} s ON s.active_pid = r.pid");
-
-    public override string Senders => PostgreSqlStandbys.Senders;
-
-    public override string Timeline => $"{AsLogin}); {TimelineQuery}";
+    public static string ReadingQuery { get; } = ReadingOf("pg_catalog.pg_current_wal_flush_lsn() - '0/0'", Slots);
 
     public override string HowToGrant =>
         "Give the standby a replication slot, or grant pg_read_all_stats to the application's role.";
 
-    public override string Reading(int pauseMs, bool hasPositions) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"{AsLogin}{(pauseMs > 0 ? $", pg_catalog.pg_sleep({pauseMs} / 1000.0)" : "")}); "
-        + $"{(hasPositions ? ReadingQuery : ReadingOf("0", "NULL", "0", ""))}");
+    public override Task<string> SendersAsync(StandbyQuery query) =>
+        query.TextAsync($"SELECT {PostgreSqlStandbys.Senders}");
 
-    public override async Task<bool> FollowsShutdownAsync(
-        DbConnection connection, int timeline, CancellationToken cancel) =>
-        (await PostgreSqlShutdown.ReadAsync(connection, cancel).ConfigureAwait(false))?.Timeline == timeline;
+    public override async Task<ServerTimeline> TimelineAsync(StandbyQuery query) =>
+        ServerTimeline.Parse(await query.TextAsync($"{AsLogin}); {TimelineQuery}").ConfigureAwait(false));
 
-    private static string ReadingOf(string flushed, string slot, string position, string slots) => $"""
+    public override async Task<StandbyReading> ReadAsync(
+        StandbyQuery query, int pauseMs, bool hasPositions, Func<Receiver, bool> isIgnored)
+    {
+        string pause = pauseMs > 0
+            ? string.Create(CultureInfo.InvariantCulture, $", pg_catalog.pg_sleep({pauseMs} / 1000.0)")
+            : "";
+        StandbyReading reading = StandbyReading.Parse(await query
+            .TextAsync($"{AsLogin}{pause}); {(hasPositions ? ReadingQuery : ReadingOf("0", NoSlots))}")
+            .ConfigureAwait(false));
+        return reading with { Receivers = Array.ConvertAll(reading.Receivers, Explained) };
+    }
+
+    private static Receiver Explained(Receiver one) => one.Kind != ReceiverKind.Missing ? one : one with
+    {
+        Why = "its replication slot is inactive. Start the standby. If it is gone for good, run "
+            + $"SELECT pg_drop_replication_slot('{one.Slot}').",
+    };
+
+    /// <summary>The slot pg_conflict_detection serves logical subscriptions.</summary>
+    private static string ReadingOf(string flushed, string slots) => $"""
         SELECT concat_ws(chr(10), {PostgreSqlStandbys.Senders}, {flushed}, string_agg(line, chr(10))) FROM (
-            SELECT concat(r.pid, chr(9), a.application_name, chr(9), {slot}, chr(9), {Kind}, chr(9),
-                coalesce({position}, 0))
+            SELECT concat(r.pid, chr(9), a.application_name, chr(9), s.slot_name, chr(9), {Kind}, chr(9),
+                coalesce(coalesce(r.flush_lsn, s.restart_lsn) - '0/0', 0))
             FROM pg_catalog.pg_stat_get_wal_senders() r LEFT JOIN pg_catalog.pg_stat_get_activity(NULL) a USING (pid)
-                {slots}) receivers (line)
+                LEFT JOIN {slots} s ON s.active_pid = r.pid
+                LEFT JOIN pg_catalog.pg_stat_get_progress_info('BASEBACKUP') b ON b.pid = r.pid
+            UNION ALL
+            SELECT concat(chr(9), chr(9), s.slot_name, chr(9), 4, chr(9), coalesce(s.restart_lsn - '0/0', 0))
+            FROM {slots} s
+            WHERE s.slot_type = 'physical' AND s.active_pid IS NULL AND s.slot_name <> 'pg_conflict_detection'
+            ) receivers (line)
         """;
 }

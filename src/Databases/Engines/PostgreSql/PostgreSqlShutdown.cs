@@ -9,7 +9,7 @@ namespace Ccr.Resources.Xa;
 /// replayed (ADR 0030). No view shows that record, so it is read from the WAL.
 /// </summary>
 /// <param name="Timeline">The old primary's timeline.</param>
-/// <param name="NextXid">The new primary has not reused any transaction ID below this one.</param>
+/// <param name="NextXid">The new primary has not reused any transaction ID below this one. 0 if it is not known.</param>
 internal sealed record PostgreSqlShutdown(long Timeline, ulong NextXid)
 {
     public const string MayRead = "SELECT has_function_privilege("
@@ -18,13 +18,12 @@ internal sealed record PostgreSqlShutdown(long Timeline, ulong NextXid)
     // A promotion copies the last segment of the old timeline to the new one.
     public const string LastReplayed = """
         SELECT concat_ws('/', lsn - '0/0', current_setting('wal_block_size'), encode(pg_catalog.pg_read_binary_file(
-            'pg_wal/' || file_name, greatest(file_offset - 144, 0), least(file_offset, 144), true), 'hex'))
+            'pg_wal/' || file_name, greatest(file_offset - 288, 0), least(file_offset, 288), true), 'hex'))
         FROM pg_catalog.pg_last_wal_replay_lsn() lsn, pg_catalog.pg_walfile_name_offset(lsn)
         """;
 
-    /// <summary>A record header of 24 bytes, a data header of 2, and the checkpoint, padded to eight bytes.</summary>
-    private const int RecordBytes = 114, PaddedBytes = 120, DataAt = 26, PageHeaderBytes = 24;
-    private const int TimelineAt = DataAt + 8, NextXidAt = DataAt + 24;
+    /// <summary>A record header of 24 bytes and a data header of 2 precede the checkpoint, whose size varies.</summary>
+    private const int DataAt = 26, TimelineAt = DataAt + 8, PageHeaderBytes = 24, Alignment = 8;
 
     /// <summary>
     /// Reads the checkpoint. Returns null after any failover but a clean switchover, and if the user may not read the
@@ -54,21 +53,26 @@ internal sealed record PostgreSqlShutdown(long Timeline, ulong NextXid)
     public static PostgreSqlShutdown? Parse(byte[] wal, long end, int pageBytes)
     {
         int inPage = (int)((end - 1) % pageBytes) + 1;
-        long start = end - PaddedBytes;
-        if (inPage is > PageHeaderBytes and < PaddedBytes + PageHeaderBytes && wal.Length >= inPage)
+        bool isDivided = inPage > PageHeaderBytes && wal.Length >= inPage;
+        wal = isDivided ? [.. wal[..^inPage], .. wal[^(inPage - PageHeaderBytes)..]] : wal;
+        for (int padded = 64; padded <= wal.Length; padded += Alignment)
         {
-            wal = [.. wal[..^inPage], .. wal[^(inPage - PageHeaderBytes)..]];
-            start -= PageHeaderBytes;
+            // The kind and the resource manager are both 0. Only at a shutdown does redo begin at the checkpoint itself.
+            ReadOnlySpan<byte> record = wal.AsSpan(wal.Length - padded);
+            long start = end - padded - (isDivided && padded > inPage - PageHeaderBytes ? PageHeaderBytes : 0);
+            int bytes = BinaryPrimitives.ReadInt32LittleEndian(record);
+            if (bytes > padded - Alignment && bytes <= padded && record[16] == 0 && record[17] == 0
+                && BinaryPrimitives.ReadInt64LittleEndian(record[DataAt..]) == start)
+            {
+                // PostgreSQL 19 has made the checkpoint longer.
+                int? nextXidAt = bytes switch { 114 => DataAt + 24, 122 => DataAt + 32, _ => null };
+                return new PostgreSqlShutdown(
+                    BinaryPrimitives.ReadUInt32LittleEndian(record[TimelineAt..]),
+                    nextXidAt is { } at ? BinaryPrimitives.ReadUInt64LittleEndian(record[at..]) : 0);
+            }
         }
 
-        // The kind and the resource manager are both 0. Only at a shutdown does redo begin at the checkpoint itself.
-        ReadOnlySpan<byte> record = wal.AsSpan(Math.Max(0, wal.Length - PaddedBytes));
-        return record.Length == PaddedBytes && BinaryPrimitives.ReadInt32LittleEndian(record) == RecordBytes
-            && record[16] == 0 && record[17] == 0 && BinaryPrimitives.ReadInt64LittleEndian(record[DataAt..]) == start
-            ? new PostgreSqlShutdown(
-                BinaryPrimitives.ReadUInt32LittleEndian(record[TimelineAt..]),
-                BinaryPrimitives.ReadUInt64LittleEndian(record[NextXidAt..]))
-            : null;
+        return null;
     }
 
     /// <summary>True when the old primary had assigned the branch's transaction ID before it stopped.</summary>

@@ -12,7 +12,7 @@ internal static class PostgreSqlStandbys
     /// <summary>An expression for the names of the synchronous standbys. It is empty if the server has none.</summary>
     public const string Names = "pg_catalog.current_setting('synchronous_standby_names')";
 
-    /// <inheritdoc cref="StandbySql.Senders"/>
+    /// <summary>An expression for the text of <see cref="StandbySql.SendersAsync"/>.</summary>
     public const string Senders = $"""
         (SELECT concat({Life}, '/', {Waits}, '/', string_agg(concat(pid, state, sync_state, replay_lsn IS NULL), ','))
             FROM pg_catalog.pg_stat_get_wal_senders())

@@ -58,7 +58,7 @@ internal sealed class DatabaseCatalog(DatabasesOptions options) : IAsyncDisposab
         .OfType<HealthProblem>().OrderBy(one => one.Subject, StringComparer.Ordinal);
 
     /// <summary>Transactions, recovery and the log share one watch. Null if the engine has none.</summary>
-    public StandbyWatch? StandbysOf(string name, XaDialect? dialect) => dialect?.Standbys is { } sql
+    public StandbyWatch? StandbysOf(string name, XaDialect? dialect) => dialect?.StandbysOf(Time) is { } sql
         ? _standbys.GetOrAdd(
             name, _ => new(name, sql, options.Risks, Time) { IsDeclaredLossless = options.IsDeclaredLossless(name) })
         : null;

@@ -137,13 +137,14 @@ internal sealed class SqlDatabase : IDatabase
         cancel);
 
     /// <summary>Reads the standbys of a server that has restarted, or is another one.</summary>
-    /// <param name="isWanted">Also reads them if the server is known to have some.</param>
+    /// <param name="isWanted">Also reads them if the server may have some. A tenant's must be known to.</param>
     /// <param name="cancel">Ends the wait.</param>
     public async Task RefreshStandbysAsync(bool isWanted, CancellationToken cancel)
     {
         long started = Started;
         if (Standbys is { } watch && ((watch.WasRead && started != Volatile.Read(ref _refreshedStart))
-            || (isWanted && (watch.HasStandbys || Failovers.Replicated is not null))))
+            || (isWanted && (watch.HasStandbys || Failovers.Replicated is not null
+                || (watch.IsStale && !_catalog.Options.IsTenant(Name))))))
         {
             await RunAsync(connection => watch.RefreshAsync(connection, cancel), cancel).ConfigureAwait(false);
         }

@@ -1,6 +1,7 @@
 using System.Data;
 using System.Data.Common;
 using System.Globalization;
+using Ccr.Databases.Contracts.Standbys;
 using Ccr.Resources.Xa;
 
 namespace Ccr.SystemTransactions;
@@ -150,7 +151,14 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
     /// <summary>Waits for the standbys that the server does not wait for, if it has shown a branch.</summary>
     private void AwaitOtherStandbys(AssistedRound round)
     {
-        Replication replication = Blocking.Run(_wait.EndAsync(_connection!, _senders, CancellationToken.None));
+        Stamp? before = _senders is null ? null : database.Proofs?.Begin();
+        Replication replication =
+            Blocking.Run(_wait.EndAsync(_connection!, _senders, CancellationToken.None)) with { Before = before };
+        if (replication.LeavesOut && database.Proofs is { } proofs)
+        {
+            replication = Blocking.Run(new ValueTask<Replication>(proofs.CoverAsync(replication, partners: null)));
+        }
+
         foreach (AssistedVote vote in round.Votes.Where(one => one.Found[Database].Count > 0))
         {
             vote.Replications[database] = replication;

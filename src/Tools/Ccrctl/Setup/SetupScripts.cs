@@ -1,5 +1,6 @@
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
+using static Ccr.Databases.Engines.MySql.Replicas.MySqlPositions;
 
 namespace Ccr.Ccrctl.Setup;
 
@@ -35,8 +36,8 @@ internal static class SetupScripts
     public static Dictionary<string, Func<string, bool, string>> ByEngine { get; } = new()
     {
         ["postgresql"] = PostgreSql,
-        ["mariadb"] = (user, messages) => MySql(AccountOf(user), messages, "PROCESS"),
-        ["mysql"] = (user, messages) => MySql(AccountOf(user), messages, "PROCESS, XA_RECOVER_ADMIN")
+        ["mariadb"] = (user, messages) => MySql(AccountOf(user), messages, "PROCESS", MariaDbGrants),
+        ["mysql"] = (user, messages) => MySql(AccountOf(user), messages, "PROCESS, XA_RECOVER_ADMIN", MySqlGrants)
             + $"\nGRANT SELECT ON performance_schema.data_lock_waits TO {AccountOf(user)};",
         ["sqlite"] = (_, _) => OnePhase(UsualDriver.Sqlite),
         ["sqlserver"] = (user, _) => OnePhase(UsualDriver.SqlClient) + SqlServerGrants(user),
@@ -79,7 +80,7 @@ internal static class SetupScripts
     }
 
     /// <summary>The server draws the comment, so that one script can serve several databases.</summary>
-    private static string MySql(string account, bool messages, string privileges)
+    private static string MySql(string account, bool messages, string privileges, string ofReplicas)
     {
         string[] tables = ["decisions", "slots", "log", .. MessageTables(messages, "outbox_keys", "outbox_servers")];
         string grants = string.Concat(tables.Select(table => $"GRANT {Rights} ON ccr_{table} TO {account};\n"));
@@ -96,6 +97,9 @@ internal static class SetupScripts
             {MySqlStore.Tables};
             {(messages ? DefinitionsOf(new MySqlMessages()) : "")}
             {grants}GRANT {privileges} ON *.* TO {account};
+
+            -- Only with replicas: Ccr reads their positions as this user, whom they must accept too.
+            GRANT {ofReplicas} ON *.* TO {account};
             """;
     }
 

@@ -9,13 +9,12 @@ public sealed class GapRuleTests
     private const string Old = "a-b-c", Promoted = "d-b-c";
 
     private static readonly ServerTimeline Before = new("", "7", 255, 0);
-    private static readonly StandbyGap Gap =
-        StandbyGap.Open("stock", Before, DateTimeOffset.FromUnixTimeSeconds(0x6b000000), position: 2_000, random: 10);
+    private static readonly StandbyGap Gap = StandbyGap.OfKey(new("636731b3-a7ff-6b00-0000-800000000105"));
 
     [Fact]
     public void Format_1_keeps_its_key()
     {
-        Assert.Equal("636731b3-a7ff-6b00-0000-800000000105", Gap.Key.ToString());
+        Assert.Equal((true, DateTimeOffset.FromUnixTimeSeconds(0x6b000000)), (Gap.IsOpen, Gap.Since));
         Assert.All([Gap, Gap.ClosedAt(800)], gap => Assert.Equal(gap, StandbyGap.OfKey(gap.Key)));
     }
 
@@ -31,17 +30,6 @@ public sealed class GapRuleTests
         Assert.Equal(1, Gap.PromotionsUntil("stock", next));
         Assert.Equal(-1, Gap.PromotionsUntil("orders", next));
         Assert.Equal(-1, Gap.PromotionsUntil("stock", next with { System = "8" }));
-    }
-
-    [Fact]
-    public void Only_the_next_server_that_has_reached_the_position_of_an_open_gap_has_its_beginning()
-    {
-        ServerTimeline next = Before with { Number = 256, Replayed = 2_048 };
-
-        Assert.True(Gap.HasBegunIn("stock", next));
-        Assert.False(Gap.HasBegunIn("stock", next with { Replayed = 1_992 }));
-        Assert.False(Gap.HasBegunIn("stock", next with { Number = 257 }));
-        Assert.False(Gap.ClosedAt(800).HasBegunIn("stock", next));
     }
 
     [Theory]

@@ -67,6 +67,35 @@ public sealed class StandbyRuleTests
         Assert.True(_set.NeedsNoWait);
     }
 
+    [Fact]
+    public void A_standby_that_stalls_for_most_of_the_time_is_left_out_until_that_is_rare()
+    {
+        bool[] awaited = [.. Enumerable.Range(0, 4).Select(_ =>
+        {
+            Assert.All((int[])[300, 300, 300, 300], lagMs => Assert.True(IsAwaitedAfter(lagMs)));
+            return IsAwaitedAfter(2_500);
+        })];
+
+        Assert.Equal([true, true, true, false], awaited);
+        Assert.Contains("for most of the time", _set.WhyLeftOut(_nowMs));
+        Read(20_000, _flushed);
+        Assert.Null(_set.WhyLeftOut(_nowMs));
+    }
+
+    [Fact]
+    public void A_standby_that_the_server_expects_is_left_out_until_the_server_forgets_it()
+    {
+        Receiver missing = new("", "", "far", ReceiverKind.Missing, 40) { Why = "its slot is inactive." };
+        _set.Take(new StandbyReading("a/f/", _flushed, [missing]), _ => false, 0, 0);
+        Assert.Equal((All, 40), (_set.Awaited, _set.Confirmed));
+
+        _nowMs = 2 * KnownStandby.ForgottenMs;
+        _set.Take(new StandbyReading("a/f/", _flushed, [missing]), _ => false, _nowMs, _nowMs);
+        Assert.Contains("standby far, because its slot is inactive.", _set.WhyLeftOut(_nowMs));
+        Read(1, null);
+        Assert.True(_set.NeedsNoWait);
+    }
+
     [Theory]
     [InlineData(2, 300, true, false)]
     [InlineData(2, 299, true, true)]

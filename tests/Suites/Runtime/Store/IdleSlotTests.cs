@@ -162,23 +162,26 @@ public sealed class IdleSlotTests(Servers servers, ITestOutputHelper output) : S
         Assert.False((await TakeOverAsync(First, survivor)).Slot.LacksDatabases);
     }
 
-    [Fact]
-    public void A_shutdown_checkpoint_is_recognized_wherever_a_page_divides_it()
+    [Theory]
+    [InlineData(114, 50, 77)]
+    [InlineData(122, 58, 77)] // PostgreSQL 19
+    [InlineData(140, 58, 0)]
+    public void A_shutdown_checkpoint_is_recognized_wherever_a_page_divides_it(byte size, int nextXidAt, uint nextXid)
     {
         const int Page = 8192, Header = 24;
-        for (long start = Page - 128; start < Page; start += 8)
+        for (long start = Page - 152; start < Page; start += 8)
         {
-            byte[] record = new byte[120];
-            record[0] = 114;
+            byte[] record = new byte[(size + 7) / 8 * 8];
+            record[0] = size;
             BitConverter.GetBytes(start).CopyTo(record, 26);
-            (record[34], record[50]) = (3, 77);
+            (record[34], record[nextXidAt]) = (3, 77);
             int before = (int)Math.Min(record.Length, Page - start);
             byte[] stored = before == record.Length
                 ? record
                 : [.. record[..before], .. new byte[Header], .. record[before..]];
-            byte[] wal = [.. new byte[144 - stored.Length], .. stored];
+            byte[] wal = [.. new byte[288 - stored.Length], .. stored];
 
-            Assert.Equal(new PostgreSqlShutdown(3, 77), PostgreSqlShutdown.Parse(wal, start + stored.Length, Page));
+            Assert.Equal(new(3, nextXid), PostgreSqlShutdown.Parse(wal, start + stored.Length, Page));
             Assert.Null(PostgreSqlShutdown.Parse(wal, start + stored.Length + Page, Page));
         }
     }

@@ -1,3 +1,4 @@
+using Ccr.Core.Protocol.Messages.Link;
 using Ccr.Protocol.Ber;
 using static Ccr.Protocol.Messages.ComponentTags;
 
@@ -92,6 +93,9 @@ internal sealed record WaitReport(long Sender, IReadOnlyList<WaitChain> Chains) 
     /// </summary>
     public string? Effect { get; init; }
 
+    /// <summary>Such a report has nothing else. <see cref="Sender"/> identifies a question and its answers.</summary>
+    public ProofNote? Proofs { get; init; }
+
     /// <summary>False for a report that its receiver must ignore.</summary>
     public bool IsWithinLimits =>
         Chains.Count <= Limits.WaitChainsMax && Chains.All(static chain => chain.IsWithinLimits);
@@ -115,6 +119,7 @@ internal sealed record WaitReport(long Sender, IReadOnlyList<WaitChain> Chains) 
             writer.WriteClipped(C6, Effect);
         }
 
+        Proofs?.Write(writer, C7);
         writer.End(mark);
     }
 
@@ -128,6 +133,7 @@ internal sealed record WaitReport(long Sender, IReadOnlyList<WaitChain> Chains) 
             Holds = inner.ReadFlag(C4),
             Victim = inner.ReadOptionalText(C5),
             Effect = inner.ReadOptionalText(C6),
+            Proofs = inner.NextIs(C7) ? ProofNote.Read(ref inner, C7) : null,
         };
         inner.End();
         return value;
