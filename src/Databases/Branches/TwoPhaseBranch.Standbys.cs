@@ -50,16 +50,13 @@ internal sealed partial class TwoPhaseBranch
     {
         try
         {
-            _replication = await wait.EndAsync(Inner, _senders = senders, cancellation).ConfigureAwait(false) with
-            {
-                Before = _before,
-            };
-            if (_replication.LeavesOut && Database.Proofs is { } proofs)
+            _replication = await wait.EndAsync(Inner, _senders = senders, cancellation).ConfigureAwait(false);
+            if (Database.Proofs is { } proofs)
             {
                 // The other parts may have ended when a prepared branch commits.
-                _replication = await proofs
-                    .CoverAsync(_replication, MayBePrepared ? null : ProofChannel.Of(Branch.Action, Branch.Context))
-                    .ConfigureAwait(false);
+                ProofChannel? partners =
+                    _replication.LeavesOut && !MayBePrepared ? ProofChannel.Of(Branch.Action, Branch.Context) : null;
+                _replication = await proofs.EndAsync(Inner, _replication, _before, partners).ConfigureAwait(false);
             }
 
             return null;

@@ -107,6 +107,16 @@ public sealed class MariaDbInstance : IAsyncDisposable
         await Until.TrueAsync(() => IsReadyAsync(process), $"MariaDB in {_folder} takes connections");
     }
 
+    /// <summary>Starts a copy of this stopped server, with an identity of its own.</summary>
+    public async Task<MariaDbInstance> CopyAsync(params string[] settings)
+    {
+        MariaDbInstance copy = new(IsMySql, await Scratch.MakeAsync("ccr-my-"), KeptPort.Take(), settings);
+        await Scratch.CopyAsync(_folder, copy._folder);
+        File.Delete(Path.Combine(copy._folder, "data", "auto.cnf"));
+        await copy.StartAsync();
+        return copy;
+    }
+
     /// <summary>Kill -9.</summary>
     public Task KillAsync() => _process!.KillAllAsync();
 

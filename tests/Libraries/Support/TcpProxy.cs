@@ -47,6 +47,9 @@ public class TcpProxy : IDisposable
     /// <summary>Texts in requests, each with a replacement of the same length. Set them before the first use.</summary>
     public Dictionary<string, string> Replacements { get; } = [];
 
+    /// <summary>Where new connections lead instead, as after a failover behind one address.</summary>
+    public EndPoint? Redirect { get; set; }
+
     /// <summary>The open connections.</summary>
     protected ICollection<Connection> Connections => _connections.Keys;
 
@@ -66,7 +69,7 @@ public class TcpProxy : IDisposable
         {
             while (true) // until the listener is disposed
             {
-                _ = ServeAsync(await listener.AcceptAsync(), target);
+                _ = ServeAsync(await listener.AcceptAsync(), Redirect ?? target);
             }
         });
         return (IPEndPoint)listener.LocalEndPoint!;

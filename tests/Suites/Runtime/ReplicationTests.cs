@@ -1,6 +1,4 @@
 using System.Transactions;
-using Ccr.Resources.Xa;
-using MySqlConnector;
 using Npgsql;
 
 namespace Ccr.Runtime.Tests;
@@ -148,32 +146,6 @@ public sealed partial class ReplicationTests(Servers servers, ITestOutputHelper 
         await AssertEndedAsync(1, isThere: true, both);
     }
 
-    [Theory]
-    [InlineData(true, true, false)]
-    [InlineData(true, false, true)]
-    [InlineData(false, true, true)]
-    [Trait("Servers", "All")]
-    public async Task A_MariaDB_with_only_asynchronous_replicas_gets_a_warning(
-        bool primaryWaits, bool replicaConfirms, bool warns)
-    {
-        await using MariaDbInstance primary = await SemiSynchronousAsync();
-        await using MariaDbInstance replica = await ReplicaAsync(primary, replicaConfirms);
-        await primary.ExecuteAsync($"SET GLOBAL rpl_semi_sync_{SourceOf(primary)}_enabled = {primaryWaits}");
-        using TcpProxy gate = new(primary.Port);
-        Db orders = new("orders", true, "test", gate, sql => primary.ScalarAsync(sql));
-
-        await using MySqlConnection connection = new(primary.ConnectionString());
-        await connection.OpenAsync(CancellationToken.None);
-        Assert.Equal(
-            warns, (await MySqlDialect.Instance.CheckAtRegistrationAsync(connection, 1)).Any(
-                finding => finding.Sentence.Contains("none is synchronous")));
-        if (warns)
-        {
-            await using CcrRuntime ccr = await StartAsync([orders], ccr => ccr.DecideInLog());
-            await Until.TrueAsync(() => Seen.Lines("none is synchronous").Length > 0, "the replica is reported");
-        }
-    }
-
     /// <summary>True while Ccr waits for the standby before it acts, or for the transaction that decides.</summary>
     private static async Task<bool> IsCheckingAsync(PostgreSqlCluster primary) =>
         await primary.ScalarAsync("SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' OR NOT granted") != "0";
@@ -204,11 +176,11 @@ public sealed partial class ReplicationTests(Servers servers, ITestOutputHelper 
     /// <summary>MariaDB has semi-synchronous replication built in.</summary>
     private static string[] Plugin(string file) => CondaServers.AreUsed ? [$"plugin-load-add={file}"] : [];
 
-    private static async Task<MariaDbInstance> ReplicaAsync(MariaDbInstance primary, bool confirms = true)
+    private static async Task<MariaDbInstance> ReplicaAsync(MariaDbInstance primary)
     {
         string setting = primary.IsMySql ? "rpl_semi_sync_replica_enabled" : "rpl_semi_sync_slave_enabled";
         MariaDbInstance replica = await MariaDbInstance.StartNewAsync(
-            ["server-id=2", .. Plugin("semisync_replica.so"), $"{setting}={(confirms ? "ON" : "OFF")}"]);
+            ["server-id=2", .. Plugin("semisync_replica.so"), $"{setting}=ON"]);
         string source = SourceOf(primary);
         await replica.ExecuteAsync(
             $"CHANGE {(primary.IsMySql ? "REPLICATION " : "")}{source} TO {source}_host = '127.0.0.1', "

@@ -156,12 +156,12 @@ internal sealed class ProofJudge(XaDatabase database, ProofWriter writer, ProofK
     /// <summary>A server that loses an earlier stamp loses the latest one too. So only that one's proof has to stay.</summary>
     private void TakeKept(Guid[] kept, StandbyWatch.View view, Dictionary<Guid, Guid?> changes)
     {
-        HashSet<Guid> own = [.. writer.Own.Select(one => one.Key)];
+        Guid own = writer.Own.OrderBy(one => one.Number).LastOrDefault().Key;
         Guid[] proofs = [.. kept.Where(row => !IsGap(row) && keeper.IsHeld(row))];
         DateTimeOffset latest = proofs is [] ? default : proofs.Max(TimeOf);
         foreach (Guid row in kept)
         {
-            if ((TimeOf(row) < latest && !own.Contains(row))
+            if ((TimeOf(row) < latest && row != own)
                 || (IsGap(row) && StandbyGap.OfKey(row).PromotionsUntil(database.Name, view.Timeline) > 0))
             {
                 changes[row] = null;

@@ -221,8 +221,8 @@ internal sealed class ProofKeeper : IAsyncDisposable
     /// <summary>A holder that does not answer keeps its last rows, and is read again.</summary>
     private async Task ReadAsync(Subject[] all, CancellationToken stop)
     {
-        XaDatabase[] holders =
-            [.. _application.Databases.Union(all.Where(one => one.IsHolder).Select(one => one.Database))];
+        XaDatabase[] holders = !HasOthers && _application.Services is [] ? []
+            : [.. _application.Databases.Union(all.Where(one => one.IsHolder).Select(one => one.Database))];
         Guid[]?[] read = await Task.WhenAll(holders.Select(one => Tables.ReadHeldAsync(one, stop))).ConfigureAwait(false);
         Dictionary<XaDatabase, Guid[]> held = [];
         foreach ((XaDatabase holder, Guid[]? keys) in holders.Zip(read))

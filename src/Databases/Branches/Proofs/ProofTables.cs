@@ -17,8 +17,8 @@ internal sealed class ProofTables(Func<XaDatabase, CancellationToken, Task<DbCon
     /// <summary>The commits that wait for a write may have all sessions of a pooler.</summary>
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(4);
 
-    /// <summary>A database without a usable table is checked again after this time.</summary>
-    private const int NoTableMs = 60_000;
+    /// <summary>A database without a usable table is checked again after this time. Tenants are many.</summary>
+    private const int NoTableMs = 60_000, TenantNoTableMs = 600_000;
 
     /// <summary>The gaps of release 0.7.0, the names of tenants, and the proofs.</summary>
     private static readonly (Guid, Guid) Held =
@@ -90,7 +90,8 @@ internal sealed class ProofTables(Func<XaDatabase, CancellationToken, Task<DbCon
             }
             else if (database.HasBegun)
             {
-                (table.MissingUntilMs, table.WasNeeded) = (time.NowMs() + NoTableMs, isNeeded);
+                int forMs = database.IsTenant && !isNeeded ? TenantNoTableMs : NoTableMs;
+                (table.MissingUntilMs, table.WasNeeded) = (time.NowMs() + forMs, isNeeded);
             }
         }
     }

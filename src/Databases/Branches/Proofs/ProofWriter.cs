@@ -27,7 +27,7 @@ internal sealed class ProofWriter
 
     private volatile Stamp? _last, _series;
     private (CommitProof? Stamped, CommitProof? Unstamped) _due;
-    private long _stampAtMs, _provenNumber;
+    private long _stampAtMs, _provenNumber, _unstampedNumber;
     private uint _identity;
     private bool _isNeeded;
 
@@ -68,25 +68,52 @@ internal sealed class ProofWriter
         return _last;
     }
 
+    /// <summary>Call it after the wait. Returns when the loss of the write would be found.</summary>
+    /// <param name="connection">The connection that has written. If its server is gone, its driver throws.</param>
+    /// <param name="write">The result of the wait.</param>
+    /// <param name="before">The result of <see cref="Begin"/>. It says nothing about a write after a failover.</param>
+    /// <param name="partners">The way to the other parts of the transaction, or null.</param>
+    public ValueTask<Replication> EndAsync(
+        DbConnection connection, Replication write, Stamp? before, ProofChannel? partners)
+    {
+        write = before?.Reign == (write.Reign ?? Watch.Latest?.Reign) ? write with { Before = before } : write;
+        return write.LeavesOut ? new(CoverAsync(connection, write, partners)) : new(write);
+    }
+
     /// <summary>A server that lacks the stamp also lacks this commit, so the stamp's proof cannot be a false alarm.</summary>
     public void Committed(Replication write)
     {
-        if (write is { After: null, Before: { } stamp } && stamp.Proof.Number > Volatile.Read(ref _provenNumber))
+        if (write is { LeavesOut: false, Before: { } stamp } && stamp.Proof.Number > Volatile.Read(ref _provenNumber))
         {
             Add(stamp.Proof with { Kind = ProofKind.Settled }, stamp.Series);
             _ = _storing.NextAsync();
         }
     }
 
-    /// <summary>Returns when the loss of a write that a standby lacks would be found. It never throws.</summary>
-    /// <param name="write">The result of the wait.</param>
-    /// <param name="partners">The other parts of the transaction, or null.</param>
-    public async Task<Replication> CoverAsync(Replication write, ProofChannel? partners)
+    private async Task<Replication> CoverAsync(DbConnection connection, Replication write, ProofChannel? partners)
     {
         Volatile.Write(ref _isNeeded, true);
         Volatile.Write(ref _stampAtMs, _database.Time.NowMs() + StampGapMs);
         Stamp? stamp = await _stamping.NextAsync().ConfigureAwait(false);
-        CommitProof proof = Add(stamp?.Proof ?? UnstampedProof(write.Reign!.Timeline), stamp?.Series);
+        if (stamp is null || Watch.Latest!.Reign != write.Reign)
+        {
+            // A proof without a stamp would make any failover look like a loss. So a write whose server has just
+            // failed gets an unknown outcome instead, as after a failed wait.
+            await Watch.SendersAsync(StandbyQuery.On(connection, CancellationToken.None)).ConfigureAwait(false);
+            stamp = null;
+        }
+
+        CommitProof unstamped = UnstampedProof(write.Reign!.Timeline);
+        CommitProof proof = Add(stamp?.Proof ?? unstamped, stamp?.Series);
+        lock (_lock)
+        {
+            // A stamp also stands for the earlier writes that have got none.
+            if (stamp?.Proof.Number > _unstampedNumber && _due.Unstamped is { } last && last.Series == unstamped.Series)
+            {
+                Settle(last, next: null);
+            }
+        }
+
         if (!await _storing.NextAsync().ConfigureAwait(false) && partners is not null)
         {
             await _keeper.Exchange.StoreAsync(partners, proof).ConfigureAwait(false);
@@ -133,14 +160,15 @@ internal sealed class ProofWriter
             bool isKnown = _own.TryGetValue(proof.Series, out (CommitProof Proof, StampSeries?) known);
             if (series is null)
             {
-                // The first one dates the gap. Another process may have deleted it, because it does not see the standby.
+                // The first one dates the gap. It is written again, because another process may have deleted it.
+                _unstampedNumber = proof.Number;
                 _due.Unstamped = proof = isKnown ? known.Proof : proof;
                 _stored.Keys.Where(key => key.IsUnstamped).ToList().ForEach(key => _stored.Remove(key));
             }
-            else if (proof.Number > _provenNumber || (proof.Number == _provenNumber && proof.Kind == ProofKind.Open))
+            else if (proof.Number > _provenNumber)
             {
-                // A later stamp also stands for the commits that a standby still lacks.
-                proof = isKnown && known.Proof.Kind == ProofKind.Open ? proof with { Kind = ProofKind.Open } : proof;
+                // A replica that was left out, and has gone since, may still lack the table.
+                proof = isKnown && proof.Kind == ProofKind.Settled ? proof with { Identity = known.Proof.Identity } : proof;
                 (_due.Stamped, _provenNumber) = (proof, proof.Number);
             }
             else
@@ -185,6 +213,7 @@ internal sealed class ProofWriter
             await Watch.RefreshAsync(connection, limit).ConfigureAwait(false);
         }
 
+        Reign reign = Watch.Latest!.Reign;
         (Stamp? last, _series) = (_series, null); // after an error, nobody knows which stamp the server has
         long number = Math.Max(_database.Time.GetUtcNow().ToUnixTimeMilliseconds(), (_last?.Proof.Number ?? 0) + 1);
         if (last is not null && StampOf(last.Series, last.Proof.Writer) is var next
@@ -208,8 +237,8 @@ internal sealed class ProofWriter
         {
             uint identity = isNeeded && !_database.Dialect.HasIdentity ? _keeper.ApplicationIdentity : _identity;
             CommitProof proof = new(Subject, writer, number, identity, ProofKind.Open);
-            uint term = CommitProof.IdentityOf(Watch.Latest!.Timeline.Term);
-            return new(series, proof, (proof with { Identity = term }).StampKey);
+            uint term = CommitProof.IdentityOf(reign.Timeline.Term);
+            return new(series, proof, (proof with { Identity = term }).StampKey, reign);
         }
     }
 
@@ -231,11 +260,14 @@ internal sealed class ProofWriter
     private async Task<bool> StoreInAsync(XaDatabase holder, CommitProof[] due, bool isNeeded)
     {
         CommitProof[] added, replaced;
+        bool isCovered;
         lock (_lock)
         {
             added = Array.FindAll(due, one => _stored.GetValueOrDefault(PlaceOf(one)) != one);
             replaced = [.. added.Where(one => one.Replaces(_stored.GetValueOrDefault(PlaceOf(one))))
                 .Select(one => _stored[PlaceOf(one)])];
+            isCovered = _due.Unstamped is null && _stored.ContainsKey((holder, true));
+            replaced = isCovered ? [.. replaced, _stored[(holder, true)]] : replaced;
         }
 
         // A judge may have settled the earlier proof meanwhile.
@@ -251,6 +283,10 @@ internal sealed class ProofWriter
         lock (_lock)
         {
             Array.ForEach(added, one => _stored[PlaceOf(one)] = one);
+            if (isCovered)
+            {
+                _stored.Remove((holder, true));
+            }
         }
 
         return true;

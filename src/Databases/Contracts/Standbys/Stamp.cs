@@ -1,3 +1,5 @@
+using Ccr.Resources.Xa;
+
 namespace Ccr.Databases.Contracts.Standbys;
 
 /// <summary>The stamps of one writer. Each replaces the one before, so the series ends when a server has lost one.</summary>
@@ -10,7 +12,7 @@ internal sealed class StampSeries
 }
 
 /// <summary>A stamp that this process has written, with the proof that it can store for it.</summary>
-internal sealed record Stamp(StampSeries Series, CommitProof Proof, Guid Key)
+internal sealed record Stamp(StampSeries Series, CommitProof Proof, Guid Key, Reign Reign)
 {
     public bool IsLost => Series.Kept < Proof.Number;
 }

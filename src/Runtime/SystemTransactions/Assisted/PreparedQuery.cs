@@ -152,11 +152,10 @@ internal sealed partial class PreparedQuery(XaDatabase database, TimeProvider ti
     private void AwaitOtherStandbys(AssistedRound round)
     {
         Stamp? before = _senders is null ? null : database.Proofs?.Begin();
-        Replication replication =
-            Blocking.Run(_wait.EndAsync(_connection!, _senders, CancellationToken.None)) with { Before = before };
-        if (replication.LeavesOut && database.Proofs is { } proofs)
+        Replication replication = Blocking.Run(_wait.EndAsync(_connection!, _senders, CancellationToken.None));
+        if (database.Proofs is { } proofs)
         {
-            replication = Blocking.Run(new ValueTask<Replication>(proofs.CoverAsync(replication, partners: null)));
+            replication = Blocking.Run(proofs.EndAsync(_connection!, replication, before, partners: null));
         }
 
         foreach (AssistedVote vote in round.Votes.Where(one => one.Found[Database].Count > 0))

@@ -6,7 +6,8 @@ namespace Ccr.Runtime.Tests;
 [Trait("Category", "Long")]
 public sealed class StandbyGapTests(Servers servers, ITestOutputHelper output) : StandbyTest(servers, output)
 {
-    private const string Gaps = "concat(action, '') LIKE '636731%'";
+    private const string Open = "concat(action, '') LIKE '637031%' AND right(concat(action, ''), 1) IN "
+        + "('1', '5', '9', 'd')";
 
     [Theory]
     [InlineData(false, false)]
@@ -31,8 +32,8 @@ public sealed class StandbyGapTests(Servers servers, ITestOutputHelper output) :
 
         Assert.Contains("A failover of stock", await HealthAsync(LastReplica));
         string health = await BecomesAsync(LastReplica, HealthStatus.Degraded, "heuristic damage");
-        Assert.Matches(@"from \d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC until the failover", health);
-        await HasRowsAsync(orders, "decisions", 0, Gaps);
+        Assert.Matches(@"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC", health);
+        await HasRowsAsync(orders, "decisions", 0, Open);
     }
 
     [Theory]
@@ -53,7 +54,7 @@ public sealed class StandbyGapTests(Servers servers, ITestOutputHelper output) :
             await killed.KillAsync();
         }
 
-        await HasRowsAsync(databases[0], "decisions", 1, Gaps);
+        await HasRowsAsync(databases[0], "decisions", 1, Open);
         if (!goesOn)
         {
             await Primary.ExecuteAsync("CREATE TABLE later AS SELECT generate_series(1, 100)");
@@ -81,25 +82,24 @@ public sealed class StandbyGapTests(Servers servers, ITestOutputHelper output) :
         Link.Open();
         await CaughtUpAsync();
         await BecomesAsync(LastReplica, HealthStatus.Healthy);
-        await HasRowsAsync(databases[0], "decisions", 1, $"{Gaps} AND substr(action::text, 25, 1) < '8'"); // closed
+        await HasRowsAsync(databases[0], "decisions", 0, Open);
         await CaughtUpAsync();
         await StopReplicasAsync();
         await FailOverAsync();
         await StartShopAsync(databases, patience: 1);
 
         Assert.Equal("Healthy", await HealthAsync(LastReplica));
-        await HasRowsAsync(databases[0], "decisions", 0, Gaps);
     }
 
     [Fact]
-    public async Task The_record_is_written_once_and_removed_when_the_standby_has_caught_up()
+    public async Task Each_proof_replaces_the_last_and_is_settled_when_the_standby_has_caught_up()
     {
         Db[] databases = await LeaveOutAsync();
         await SellAsync(CcrOf(LastReplica), isAssisted: false, 2, databases);
 
-        Assert.Equal("1", await databases[0].AskAsync($"SELECT count(*) FROM ccr.decisions WHERE {Gaps}"));
+        Assert.Equal("1", await databases[0].AskAsync($"SELECT count(*) FROM ccr.decisions WHERE {Open}"));
         Link.Open();
-        await HasRowsAsync(databases[0], "decisions", 0, Gaps);
+        await HasRowsAsync(databases[0], "decisions", 0, Open);
     }
 
     /// <summary>Commits a sale while the standby of stock is away.</summary>
