@@ -27,7 +27,7 @@ internal sealed class MySqlStore : StoreSql
     private const int NoDatabaseRight = 1044, NoDatabase = 1046, NoTableRight = 1142, NoServerRight = 1227;
     private const int UnknownDatabase = 1049, ReadOnly = 1792;
 
-    private const string Surroundings = """
+    private const string Surroundings = $"""
         SELECT 1 - EXISTS (SELECT 1 FROM information_schema.tables
                 WHERE table_schema = DATABASE() AND table_type = 'BASE TABLE'),
             IF(@@innodb_flush_log_at_trx_commit IN (1, 3)

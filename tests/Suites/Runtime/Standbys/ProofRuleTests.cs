@@ -11,8 +11,8 @@ public sealed class ProofRuleTests
     {
         CommitProof proof = new(0x1234, 0xabcdef, 0x1_0000_0000_1, 0x54321, ProofKind.Settled);
 
-        Assert.Equal("63703112-34ab-cdef-4000-000000550c86", proof.Key.ToString());
-        Assert.Equal("63733112-34ab-cdef-4000-000000550c84", proof.StampKey.ToString());
+        Assert.Equal("63703112-34ab-cdef-0400-000000550c86", proof.Key.ToString());
+        Assert.Equal("63733112-34ab-cdef-0400-000000550c84", proof.StampKey.ToString());
         Assert.Equal(proof, CommitProof.OfKey(proof.Key));
         Assert.Equal(CommitProof.SubjectOf("Stock"), CommitProof.SubjectOf("stock"));
     }
