@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
+using System.Security.Cryptography;
 using System.Text;
-using Ccr.Protocol.Names;
 
 namespace Ccr.Databases.Contracts.Standbys;
 
@@ -46,11 +46,15 @@ internal readonly record struct CommitProof(ushort Subject, uint Writer, long Nu
     /// <summary>The proofs of one series replace each other.</summary>
     public (ushort, uint, bool) Series => (Subject, Writer, Kind == ProofKind.Unstamped);
 
+    /// <summary>Texts often differ only in their last digit, and every bit of the hash has to depend on that.</summary>
+    public static uint HashOf(string text) =>
+        BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
+
     public static ushort SubjectOf(string database) => unchecked((ushort)HashOf(database.ToUpperInvariant()));
 
-    public static uint WriterOf(string text) => (uint)HashOf(text) & WriterMask;
+    public static uint WriterOf(string text) => HashOf(text) & WriterMask;
 
-    public static uint IdentityOf(string text) => (uint)HashOf(text) & IdentityMask;
+    public static uint IdentityOf(string text) => HashOf(text) & IdentityMask;
 
     public static uint PrefixOf(Guid key) => (uint)(BitsOf(key) >> 104);
 
@@ -71,8 +75,6 @@ internal readonly record struct CommitProof(ushort Subject, uint Writer, long Nu
     /// <summary>True if this one is the later state of the same series.</summary>
     public bool Replaces(CommitProof other) =>
         Series == other.Series && (Number, Kind).CompareTo((other.Number, other.Kind)) > 0;
-
-    private static ulong HashOf(string text) => StableHash.Of64(Encoding.UTF8.GetBytes(text)) >> 16;
 
     private static UInt128 BitsOf(Guid key) => BinaryPrimitives.ReadUInt128BigEndian(key.ToByteArray(bigEndian: true));
 

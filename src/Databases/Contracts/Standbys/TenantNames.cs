@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Text;
-using Ccr.Protocol.Names;
 
 namespace Ccr.Databases.Contracts.Standbys;
 
@@ -16,12 +15,11 @@ internal static class TenantNames
 
     public static Guid[] KeysOf(string name)
     {
-        byte[] text = Encoding.UTF8.GetBytes(name);
-        return [.. text.Chunk(PartBytes).Select((part, index) =>
+        return [.. Encoding.UTF8.GetBytes(name).Chunk(PartBytes).Select((part, index) =>
         {
             byte[] key = new byte[16];
             "cn1"u8.CopyTo(key);
-            BinaryPrimitives.WriteUInt32BigEndian(key.AsSpan(3), unchecked((uint)StableHash.Of64(text)));
+            BinaryPrimitives.WriteUInt32BigEndian(key.AsSpan(3), CommitProof.HashOf(name));
             key[IndexAt] = (byte)index;
             part.CopyTo(key, IndexAt + 1);
             return new Guid(key, bigEndian: true);

@@ -14,6 +14,7 @@ public sealed class ProofRuleTests
         Assert.Equal("63703112-34ab-cdef-0400-000000550c86", proof.Key.ToString());
         Assert.Equal("63733112-34ab-cdef-0400-000000550c84", proof.StampKey.ToString());
         Assert.Equal(proof, CommitProof.OfKey(proof.Key));
+        Assert.Equal((0x7816bfu, 0x816bfu), (CommitProof.WriterOf("abc"), CommitProof.IdentityOf("abc")));
         Assert.Equal(CommitProof.SubjectOf("Stock"), CommitProof.SubjectOf("stock"));
     }
 
