@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using Ccr.Client.Waits;
 using Ccr.Client.Watching;
 using Ccr.Common.Utilities;
-using Ccr.Core.Protocol.Messages.Link;
 using Ccr.Protocol;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -314,8 +313,8 @@ public sealed partial class CcrClient : IAsyncDisposable, ISessionEvents
 
     internal IManagerHost? Host { get; private init; }
 
-    /// <summary>Gets the notes of this client's transactions, and of its service's branches. It must not block.</summary>
-    internal Action<ProofChannel, long, ProofNote>? ProofsReceived { get; set; }
+    /// <summary>Gets the notes of this client's transactions, and of its service's branches.</summary>
+    internal ProofHandler? ProofsReceived { get; set; }
 
     /// <summary>Set by AddCcr, when the program's own transactions begin.</summary>
     internal TransactionJournal? Journal { get; set; }
@@ -393,14 +392,8 @@ public sealed partial class CcrClient : IAsyncDisposable, ISessionEvents
                 session.Send(new TransRollback(session.NextReference(), abandoned.Action));
                 session.Flush();
                 break;
-            case WaitNotice { Report.Proofs: { } note } notice:
-                ProofsReceived?.Invoke(new(session, notice.Action, null), notice.Report.Sender, note);
-                break;
-            case WaitNotice { Report.Effect: { } effect } notice:
-                ServiceEffects.Add(notice.Action, _actions.GetValueOrDefault(notice.Action), Printable.Of(effect));
-                break;
-            case WaitNotice notice when _actions.TryGetValue(notice.Action, out AtomicAction? waiting):
-                WaitChannel.Of(waiting).Receive(notice.Report);
+            case WaitNotice notice:
+                RootNotices.Receive(this, session, notice, _actions.GetValueOrDefault(notice.Action));
                 break;
             case DrainNode order:
                 _leases.SetDrained(session, order.Drains);

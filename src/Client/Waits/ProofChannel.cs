@@ -4,6 +4,9 @@ using Ccr.Protocol.Names;
 
 namespace Ccr.Client.Waits;
 
+/// <summary>Takes a note, whose answer goes back on the same channel. It must not block.</summary>
+internal delegate void ProofHandler(ProofChannel channel, long question, ProofNote note);
+
 /// <summary>
 /// The way to the other parts of a transaction. The root's notes reach all Servers, and a Server's reach the root.
 /// </summary>

@@ -52,12 +52,14 @@ internal sealed class HeldProofs
         }
 
         // The proofs of concurrent transactions can arrive in any order, and an earlier run may have taken them.
-        due = [.. due.Select(one => _stored.GetValueOrDefault(one.Series) is var last && last.Replaces(one) ? last : one)];
+        due = Array.ConvertAll(
+            due, one => _stored.GetValueOrDefault(one.Series) is var last && last.Replaces(one) ? last : one);
         Guid[] added = [.. due.Select(one => one.Key)];
         Guid[] deleted = [.. due.Where(one => one.Replaces(_stored.GetValueOrDefault(one.Series)))
             .Select(one => _stored[one.Series].Key)];
         XaDatabase[] holders = await _keeper.HoldersOfAsync(null, isNeeded: true).ConfigureAwait(false);
-        bool isStored = (await Task.WhenAll(holders.Select(one => _keeper.Tables.ChangeAsync(one, added, deleted, true)))
+        bool isStored = (await Task
+            .WhenAll(holders.Select(one => _keeper.Tables.ChangeAsync(one, added, deleted, isNeeded: true)))
             .ConfigureAwait(false)).Contains(true);
         Array.ForEach(isStored ? due : [], one => _stored[one.Series] = one);
         return isStored;

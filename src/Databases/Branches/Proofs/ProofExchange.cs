@@ -16,7 +16,9 @@ internal sealed class ProofExchange(ProofKeeper keeper, string[] services)
 {
     private const int KeysMax = 256, ReviewGapMs = 4_000, RememberedMs = 60_000;
 
-    /// <summary>A service of release 0.7.0 never answers. It is asked so often for the proofs of a promoted server.</summary>
+    /// <summary>
+    /// A service of release 0.7.0 never answers. It is asked so often for the proofs of a promoted server.
+    /// </summary>
     private const int UnansweredMax = 3;
 
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(3);
@@ -30,7 +32,9 @@ internal sealed class ProofExchange(ProofKeeper keeper, string[] services)
     private string? _askedFor;
     private long _reviewAtMs;
 
-    /// <summary>The open proofs that partners have shown lately. Some may be about this application's databases.</summary>
+    /// <summary>
+    /// The open proofs that partners have shown lately. Some may be about this application's databases.
+    /// </summary>
     public IEnumerable<Guid> Offered => Recent(_offeredAtMs).Where(one => !HasEnded(one)).Select(one => one.Key);
 
     private TimeProvider Time => keeper.Client.Time;
@@ -46,7 +50,9 @@ internal sealed class ProofExchange(ProofKeeper keeper, string[] services)
         }
     }
 
-    /// <summary>The root passes the notes of one service on to the others, because it may have no database itself.</summary>
+    /// <summary>
+    /// The root passes the notes of one service on to the others, because it may have no database itself.
+    /// </summary>
     public void Receive(ProofChannel channel, long question, ProofNote note)
     {
         CommitProof[] proofs = [.. note.Keys.Take(KeysMax).Select(one => one.Key)
@@ -81,7 +87,9 @@ internal sealed class ProofExchange(ProofKeeper keeper, string[] services)
         }
     }
 
-    /// <summary>Asks the services while a proof is open, and once for each server that may have been promoted.</summary>
+    /// <summary>
+    /// Asks the services while a proof is open, and once for each server that may have been promoted.
+    /// </summary>
     public async Task ReviewAsync(CancellationToken stop)
     {
         if (services is [] || Time.NowMs() < _reviewAtMs)
@@ -119,7 +127,8 @@ internal sealed class ProofExchange(ProofKeeper keeper, string[] services)
         try
         {
             using Deadline enough = new(2 * AnswerTimeout, Time, stop);
-            AtomicAction empty = await keeper.Client.TransOpenAsync([service], null, enough.Token).ConfigureAwait(false);
+            AtomicAction empty =
+                await keeper.Client.TransOpenAsync([service], null, enough.Token).ConfigureAwait(false);
             await using (empty.ConfigureAwait(false))
             {
                 CommitProof[]? answer = ProofChannel.Of(empty, null) is { } channel
@@ -146,7 +155,8 @@ internal sealed class ProofExchange(ProofKeeper keeper, string[] services)
     private async Task<CommitProof[]?> AskAsync(ProofChannel channel, ProofPurpose purpose, CommitProof[] proofs)
     {
         long question = Random.Shared.NextInt64();
-        Task<CommitProof[]> answer = (_questions[question] = new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+        Task<CommitProof[]> answer =
+            (_questions[question] = new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
         channel.Send(question, NoteOf(purpose, proofs));
         await ((Task)answer.WaitAsync(AnswerTimeout, Time)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _questions.TryRemove(question, out _);

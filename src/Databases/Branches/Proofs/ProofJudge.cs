@@ -15,7 +15,9 @@ internal sealed class ProofJudge(XaDatabase database, ProofWriter writer, ProofK
     /// <summary>After a failover, a process that still runs needs some seconds to name its lost transactions.</summary>
     private const int OwnerFirstMs = 10_000;
 
-    /// <summary>Since when each row has been known to be open or lost, and the server's position at that time.</summary>
+    /// <summary>
+    /// Since when each row has been known to be open or lost, and the server's position at that time.
+    /// </summary>
     private Dictionary<Guid, Sighting> _seen = [];
 
     private bool _hasPruned;
@@ -46,14 +48,17 @@ internal sealed class ProofJudge(XaDatabase database, ProofWriter writer, ProofK
 
     private IDecisionStore Store => database.Decider.Store;
 
-    /// <summary>Returns the rows that have a successor or are to be deleted. Null if the database has not answered.</summary>
+    /// <summary>
+    /// Returns the rows that have a successor or are to be deleted. Null if the database has not answered.
+    /// </summary>
     /// <param name="rows">Proofs for this database, and gaps. They were read before this call.</param>
     /// <param name="cancel">Ends the wait.</param>
     public async Task<Dictionary<Guid, Guid?>?> JudgeAsync(Guid[] rows, CancellationToken cancel)
     {
         Facts? facts = null;
         if (!await keeper.Tables.TryUseAsync(
-                database, async (connection, limit) => facts = await ReadAsync(connection, rows, limit).ConfigureAwait(false),
+                database,
+                async (connection, limit) => facts = await ReadAsync(connection, rows, limit).ConfigureAwait(false),
                 cancel).ConfigureAwait(false))
         {
             return null;
@@ -89,11 +94,14 @@ internal sealed class ProofJudge(XaDatabase database, ProofWriter writer, ProofK
 
     private static bool IsGap(Guid row) => CommitProof.PrefixOf(row) == StandbyGap.Prefix;
 
-    private static DateTimeOffset TimeOf(Guid row) => IsGap(row) ? StandbyGap.OfKey(row).Since : CommitProof.OfKey(row).At;
+    private static DateTimeOffset TimeOf(Guid row) =>
+        IsGap(row) ? StandbyGap.OfKey(row).Since : CommitProof.OfKey(row).At;
 
     private bool IsOwn(Guid row) => !IsGap(row) && writer.Own.Any(one => one.Series == CommitProof.OfKey(row).Series);
 
-    /// <summary>A replica would lack stamps that its primary has, so the server must be a primary before and after.</summary>
+    /// <summary>
+    /// A replica would lack stamps that its primary has, so the server must be a primary before and after.
+    /// </summary>
     private async Task<Facts> ReadAsync(DbConnection connection, Guid[] rows, CancellationToken limit)
     {
         await database.Dialect.RequirePrimaryAsync(connection, limit).ConfigureAwait(false);
@@ -153,7 +161,9 @@ internal sealed class ProofJudge(XaDatabase database, ProofWriter writer, ProofK
             : State.Kept;
     }
 
-    /// <summary>A server that loses an earlier stamp loses the latest one too. So only that one's proof has to stay.</summary>
+    /// <summary>
+    /// A server that loses an earlier stamp loses the latest one too. So only that one's proof has to stay.
+    /// </summary>
     private void TakeKept(Guid[] kept, StandbyWatch.View view, Dictionary<Guid, Guid?> changes)
     {
         Guid own = writer.Own.OrderBy(one => one.Number).LastOrDefault().Key;
@@ -173,7 +183,9 @@ internal sealed class ProofJudge(XaDatabase database, ProofWriter writer, ProofK
         }
     }
 
-    /// <summary>Returns the rows that stay open. This process may never have seen the standby that was left out.</summary>
+    /// <summary>
+    /// Returns the rows that stay open. This process may never have seen the standby that was left out.
+    /// </summary>
     private Guid[] TakeOpen(IEnumerable<Guid> open, StandbyWatch.View view, Dictionary<Guid, Guid?> changes)
     {
         foreach (Guid row in Watch.WhyLeftOut is null ? open : [])
@@ -233,10 +245,10 @@ internal sealed class ProofJudge(XaDatabase database, ProofWriter writer, ProofK
         DateTimeOffset? from = lost.All(row => IsGap(row) || CommitProof.OfKey(row).Kind == ProofKind.Unstamped)
             ? first
             : facts.Stamps.SelectMany(one => one).Where(one => one.At < first).Max(one => (DateTimeOffset?)one.At);
-        return $"A failover of {database.Name} or a restore has left a server that seems to be behind. The transactions "
+        return $"A failover of {database.Name} or a restore has left a server that seems to be behind. "
             + (from is { } at
-                ? $"from {EndedBranches.TextOf(at)} UTC until the failover "
-                : $"before the failover, such as those of {EndedBranches.TextOf(first)} UTC, ")
+                ? $"The transactions from {EndedBranches.TextOf(at)} UTC until the failover "
+                : $"The transactions before the failover, such as those of {EndedBranches.TextOf(first)} UTC, ")
             + "may be missing there, while other databases keep them and their messages were sent. Compare the data.";
     }
 

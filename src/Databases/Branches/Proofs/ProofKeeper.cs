@@ -33,7 +33,7 @@ internal sealed class ProofKeeper : IAsyncDisposable
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2), StopTimeout = TimeSpan.FromSeconds(5);
 
     private readonly ProvedApplication _application;
-    private readonly ConcurrentDictionary<XaDatabase, Subject> _subjects = [];
+    private readonly ConcurrentDictionary<XaDatabase, ProvedDatabase> _subjects = [];
     private readonly CancellationTokenSource _stopping = new();
     private readonly PeriodicJob _job;
     private volatile Dictionary<XaDatabase, Guid[]> _held = [];
@@ -151,7 +151,8 @@ internal sealed class ProofKeeper : IAsyncDisposable
     }
 
     public async Task<uint> IdentityAsync(XaDatabase database, DbConnection connection, CancellationToken cancel) =>
-        CommitProof.IdentityOf((await database.Decider.Store.IdentityAsync(connection, "", cancel).ConfigureAwait(false))
+        CommitProof.IdentityOf(
+            (await database.Decider.Store.IdentityAsync(connection, "", cancel).ConfigureAwait(false))
             .ToString(CultureInfo.InvariantCulture));
 
     /// <summary>The databases on other servers. A tenant's serves only while no named one can.</summary>
@@ -175,9 +176,9 @@ internal sealed class ProofKeeper : IAsyncDisposable
     /// <summary>Compares the proofs that are due.</summary>
     private async Task LookAsync(CancellationToken stop)
     {
-        Subject[] all = [.. _subjects.Values];
+        ProvedDatabase[] all = [.. _subjects.Values];
         bool mayHaveLost = _application.Databases.Any(one => ServerOf(one) is { MayBePromoted: true });
-        foreach (Subject one in all)
+        foreach (ProvedDatabase one in all)
         {
             one.Notice(mayHaveLost);
         }
@@ -192,11 +193,11 @@ internal sealed class ProofKeeper : IAsyncDisposable
             .Where(key => CommitProof.PrefixOf(key) != TenantNames.Prefix)
             .ToLookup(key => CommitProof.PrefixOf(key) == StandbyGap.Prefix ? -1 : CommitProof.OfKey(key).Subject);
         int judged = 0;
-        foreach (Subject one in all.OrderByDescending(one => one.IsDue).ThenBy(one => one.Turn))
+        foreach (ProvedDatabase one in all.OrderByDescending(one => one.IsDue).ThenBy(one => one.Turn))
         {
             Guid[] own = [.. rows[one.Writer.Subject].Concat(one.Database.IsTenant ? [] : rows[-1])
                 .Union(one.Writer.Own.Select(proof => proof.Key))];
-            if ((one.IsDue || one.IsPending || !one.Judged.IsSupersetOf(own.Where(IsOpen)))
+            if ((one.IsDue || one.Judge.IsPending || !one.Judged.IsSupersetOf(own.Where(IsOpen)))
                 && (own is [] || judged++ < JudgedAtOnce))
             {
                 await JudgeAsync(one, own, stop).ConfigureAwait(false);
@@ -210,20 +211,22 @@ internal sealed class ProofKeeper : IAsyncDisposable
     private static ServerTimeline? ServerOf(XaDatabase database) => database.Standbys?.Latest?.Timeline;
 
     /// <summary>A server that has not answered yet may be another one.</summary>
-    private static bool IsElsewhere(XaDatabase subject, XaDatabase other) =>
-        subject != other && (ServerOf(subject) is not { } one || ServerOf(other) is not { } two || !one.IsSameServer(two));
+    private static bool IsElsewhere(XaDatabase subject, XaDatabase other) => subject != other
+        && (ServerOf(subject) is not { } one || ServerOf(other) is not { } two || !one.IsSameServer(two));
 
     /// <summary>Reads a server that no commit has shown yet. One that does not answer is asked once.</summary>
     private Task IdentifyAsync(XaDatabase database) =>
-        ServerOf(database) is not null || !_subjects.TryGetValue(database, out Subject? subject) ? Task.CompletedTask
+        ServerOf(database) is not null || !_subjects.TryGetValue(database, out ProvedDatabase? subject)
+            ? Task.CompletedTask
             : subject.Identified ??= Tables.TryUseAsync(database, database.Standbys!.RefreshAsync, default);
 
     /// <summary>A holder that does not answer keeps its last rows, and is read again.</summary>
-    private async Task ReadAsync(Subject[] all, CancellationToken stop)
+    private async Task ReadAsync(ProvedDatabase[] all, CancellationToken stop)
     {
         XaDatabase[] holders = !HasOthers && _application.Services is [] ? []
             : [.. _application.Databases.Union(all.Where(one => one.IsHolder).Select(one => one.Database))];
-        Guid[]?[] read = await Task.WhenAll(holders.Select(one => Tables.ReadHeldAsync(one, stop))).ConfigureAwait(false);
+        Guid[]?[] read =
+            await Task.WhenAll(holders.Select(one => Tables.ReadHeldAsync(one, stop))).ConfigureAwait(false);
         Dictionary<XaDatabase, Guid[]> held = [];
         foreach ((XaDatabase holder, Guid[]? keys) in holders.Zip(read))
         {
@@ -258,7 +261,7 @@ internal sealed class ProofKeeper : IAsyncDisposable
             .ToDictionary(key => key, _ => (Guid?)null);
     }
 
-    private async Task JudgeAsync(Subject subject, Guid[] rows, CancellationToken stop)
+    private async Task JudgeAsync(ProvedDatabase subject, Guid[] rows, CancellationToken stop)
     {
         (bool wasDue, subject.IsDue, subject.Turn) = (subject.IsDue, false, ++_turn);
         if (rows is [] && !subject.Judge.IsPending)
@@ -300,55 +303,5 @@ internal sealed class ProofKeeper : IAsyncDisposable
         }
 
         _held = held;
-    }
-
-    /// <summary>One database, and what is due for it.</summary>
-    private sealed record Subject(XaDatabase Database, ProofWriter Writer, ProofJudge Judge)
-    {
-        private ServerTimeline? _noticed;
-        private bool _isUnread;
-
-        public bool IsDue { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); } = true;
-
-        /// <summary>True for a tenant's database that holds proofs, or may.</summary>
-        public bool IsHolder { get; private set; }
-
-        public long Turn { get; set; }
-
-        public Task? Identified { get; set; }
-
-        /// <summary>The rows of the last comparison.</summary>
-        public HashSet<Guid> Judged { get; set; } = [];
-
-        public bool HasOpenProof => Writer.Own.Any(one => one.Kind != ProofKind.Settled);
-
-        public bool IsPending => Judge.IsPending;
-
-        public bool NeedsReading => _isUnread || IsPending || Writer.Own.Any(
-            one => one.Kind != ProofKind.Settled && !Judged.Contains(one.Key)) || (IsDue && !Database.IsTenant);
-
-        public XaDatabase AsHolder()
-        {
-            IsHolder = true;
-            return Database;
-        }
-
-        /// <summary>A server loses commits only when it restarts or is replaced.</summary>
-        /// <param name="mayHaveLost">True if a named database may have been promoted. A tenant may hold its proofs.</param>
-        public void Notice(bool mayHaveLost)
-        {
-            if (ServerOf(Database) is { } now && now != _noticed)
-            {
-                bool isNew = (_noticed ?? Judge.Compared) is { } before ? before != now : now.MayBePromoted;
-                (IsDue, _isUnread, _noticed) = (IsDue || isNew, _isUnread || isNew, now);
-            }
-
-            if (mayHaveLost && Database is { IsTenant: true, HasBegun: true } && !IsHolder)
-            {
-                (IsHolder, _isUnread) = (true, true);
-            }
-        }
-
-        public void TakeReading(bool hasNewRows) => (_isUnread, IsDue) = (false, IsDue || hasNewRows);
     }
 }

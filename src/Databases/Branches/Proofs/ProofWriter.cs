@@ -80,7 +80,9 @@ internal sealed class ProofWriter
         return write.LeavesOut ? new(CoverAsync(connection, write, partners)) : new(write);
     }
 
-    /// <summary>A server that lacks the stamp also lacks this commit, so the stamp's proof cannot be a false alarm.</summary>
+    /// <summary>
+    /// A server that lacks the stamp also lacks this commit, so the stamp's proof cannot be a false alarm.
+    /// </summary>
     public void Committed(Replication write)
     {
         if (write is { LeavesOut: false, Before: { } stamp } && stamp.Proof.Number > Volatile.Read(ref _provenNumber))
@@ -168,7 +170,8 @@ internal sealed class ProofWriter
             else if (proof.Number > _provenNumber)
             {
                 // A replica that was left out, and has gone since, may still lack the table.
-                proof = isKnown && proof.Kind == ProofKind.Settled ? proof with { Identity = known.Proof.Identity } : proof;
+                bool keepsIdentity = isKnown && proof.Kind == ProofKind.Settled;
+                proof = keepsIdentity ? proof with { Identity = known.Proof.Identity } : proof;
                 (_due.Stamped, _provenNumber) = (proof, proof.Number);
             }
             else
@@ -204,7 +207,9 @@ internal sealed class ProofWriter
         return isDone ? _last = written : null;
     }
 
-    /// <summary>A new stamp must not hide that the server has lost the last one. So it then begins a new series.</summary>
+    /// <summary>
+    /// A new stamp must not hide that the server has lost the last one. So it then begins a new series.
+    /// </summary>
     private async Task<Stamp> WriteAsync(DbConnection connection, bool isNeeded, CancellationToken limit)
     {
         IDecisionStore store = _database.Decider.Store;

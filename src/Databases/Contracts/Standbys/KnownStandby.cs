@@ -32,7 +32,9 @@ internal sealed class KnownStandby(Receiver receiver)
 
     private const uint LastFive = 0b11111;
 
-    /// <summary>It is also left out when slow positions have taken half of this time, until they take a quarter.</summary>
+    /// <summary>
+    /// It is also left out when slow positions have taken half of this time, until they take a quarter.
+    /// </summary>
     private const int WindowMs = 20_000;
 
     private readonly Queue<(long AtMs, long LateMs)> _delays = [];

@@ -2,7 +2,9 @@ using Ccr.Resources.Xa;
 
 namespace Ccr.Databases.Contracts.Standbys;
 
-/// <summary>The stamps of one writer. Each replaces the one before, so the series ends when a server has lost one.</summary>
+/// <summary>
+/// The stamps of one writer. Each replaces the one before, so the series ends when a server has lost one.
+/// </summary>
 internal sealed class StampSeries
 {
     private long _kept = long.MaxValue;

@@ -7,7 +7,9 @@ internal sealed class StandbySet(string database, string howToGrant)
 {
     private readonly List<KnownStandby> _all = [];
 
-    /// <summary>The slots of ignored standbys. Such a slot does not show its standby's name while it is inactive.</summary>
+    /// <summary>
+    /// The slots of ignored standbys. Such a slot does not show its standby's name while it is inactive.
+    /// </summary>
     private readonly HashSet<string> _ignoredSlots = [];
 
     /// <summary>The position that all standbys have for which commits wait.</summary>

@@ -128,7 +128,9 @@ internal sealed class MySqlDecisions(MySqlDialect dialect, string database) : ID
         + $"LIMIT {int.MaxValue}; {MySqlDialect.Commit}",
         row => Guid.Parse(row.Text(0)), cancel);
 
-    /// <summary>With REPEATABLE READ, the deletion of a missing row locks a gap. So the insertions come first.</summary>
+    /// <summary>
+    /// With REPEATABLE READ, the deletion of a missing row locks a gap. So the insertions come first.
+    /// </summary>
     public Task ChangeKeysAsync(DbConnection connection, Guid[] added, Guid[] deleted, CancellationToken cancel) =>
         InTransactionAsync(
             connection,

@@ -19,7 +19,9 @@ internal sealed record ServerSettings(long Id, bool HasBinaryLog, string? LossyS
     /// <summary>An expression that is true for the InnoDB binary log, which MariaDB has since 12.3.</summary>
     public const string HasInnoDbLog = "(0 /*M!120300 + (COALESCE(@@binlog_storage_engine, '') <> '') */)";
 
-    /// <summary>An expression for sync_binlog. The InnoDB binary log ignores that variable, and is always safe.</summary>
+    /// <summary>
+    /// An expression for sync_binlog. The InnoDB binary log ignores that variable, and is always safe.
+    /// </summary>
     public const string SyncsLog = $"IF({HasInnoDbLog}, 1, @@sync_binlog)";
 
     private const string Common = $"@@server_id, @@log_bin, @@innodb_flush_log_at_trx_commit, {SyncsLog}";

@@ -9,7 +9,9 @@ namespace Ccr.Resources.Xa;
 /// replayed (ADR 0030). No view shows that record, so it is read from the WAL.
 /// </summary>
 /// <param name="Timeline">The old primary's timeline.</param>
-/// <param name="NextXid">The new primary has not reused any transaction ID below this one. 0 if it is not known.</param>
+/// <param name="NextXid">
+/// The new primary has not reused any transaction ID below this one. 0 if it is not known.
+/// </param>
 internal sealed record PostgreSqlShutdown(long Timeline, ulong NextXid)
 {
     public const string MayRead = "SELECT has_function_privilege("
@@ -57,7 +59,7 @@ internal sealed record PostgreSqlShutdown(long Timeline, ulong NextXid)
         wal = isDivided ? [.. wal[..^inPage], .. wal[^(inPage - PageHeaderBytes)..]] : wal;
         for (int padded = 64; padded <= wal.Length; padded += Alignment)
         {
-            // The kind and the resource manager are both 0. Only at a shutdown does redo begin at the checkpoint itself.
+            // The kind and the resource manager are both 0. Only at a shutdown does redo begin at the record itself.
             ReadOnlySpan<byte> record = wal.AsSpan(wal.Length - padded);
             long start = end - padded - (isDivided && padded > inPage - PageHeaderBytes ? PageHeaderBytes : 0);
             int bytes = BinaryPrimitives.ReadInt32LittleEndian(record);

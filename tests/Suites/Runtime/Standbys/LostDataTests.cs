@@ -112,7 +112,8 @@ public sealed class LostDataTests(Servers servers, ITestOutputHelper output) : S
 
         await RecoveredAsync(both);
         await HasRowsAsync(both[0], "decisions", 0, "action::text ~ '^637031.*[^26ae]$'"); // all proofs are settled
-        Assert.Equal(await both[0].AskAsync("SELECT count(*) FROM t"), await both[1].AskAsync("SELECT count(*) FROM t"));
+        const string Sales = "SELECT count(*) FROM t";
+        Assert.Equal(await both[0].AskAsync(Sales), await both[1].AskAsync(Sales));
         Assert.Empty(Seen.Lines("may be missing there"));
     }
 
@@ -120,19 +121,21 @@ public sealed class LostDataTests(Servers servers, ITestOutputHelper output) : S
     public async Task A_named_base_backup_is_no_standby_for_a_role_without_grants()
     {
         await Primary.ExecuteAsync("CREATE ROLE shop LOGIN");
-        Db[] both = [await DatabaseAsync("orders"), await DatabaseAsync("stock", cluster: Primary) with { User = "shop" }];
+        Db stock = await DatabaseAsync("stock", cluster: Primary) with { User = "shop" };
+        Db[] both = [await DatabaseAsync("orders"), stock];
         using TestProcess backup = new TestCommand(
         [
             PostgreSqlPrograms.Find("pg_basebackup"), "-D", $"{Folder}/backup", "-c", "fast", "-r", "32k",
             "-d", $"host=127.0.0.1 port={Primary.Port} user=ccr application_name=nightly",
         ]).Start();
         await Until.TrueAsync(
-            async () => await Primary.ScalarAsync("SELECT count(*) FROM pg_stat_replication") == "2", "the backup runs");
+            async () => await Primary.ScalarAsync("SELECT count(*) FROM pg_stat_replication") == "2",
+            "the backup runs");
 
         CcrRuntime ccr = await StartAsync(both, "named");
         await SellAsync(ccr, isAssisted: false, 1, both);
 
-        Assert.Equal((true, false), (ccr.Database("stock").Standbys!.WasRead, ccr.Database("stock").Standbys!.HasStandbys));
+        Assert.True(ccr.Database("stock").Standbys is { WasRead: true, HasStandbys: false });
     }
 
     [Fact]

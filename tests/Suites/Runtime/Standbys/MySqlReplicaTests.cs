@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using Ccr.Databases.Engines.MySql.Replicas;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -46,7 +47,8 @@ public sealed class MySqlReplicaTests(Servers servers, ITestOutputHelper output)
         await (restarts ? StartReplicaAsync(SettingsOf(both)) : Task.CompletedTask);
 
         Assert.Equal((true, false), (await both[0].HasAsync(2), await both[1].HasAsync(2)));
-        Assert.Contains("A failover of stock", await BecomesAsync(LastReplica, HealthStatus.Degraded, "heuristic damage"));
+        Assert.Contains(
+            "A failover of stock", await BecomesAsync(LastReplica, HealthStatus.Degraded, "heuristic damage"));
     }
 
     [Theory]
@@ -97,7 +99,7 @@ public sealed class MySqlReplicaTests(Servers servers, ITestOutputHelper output)
         await using ReplicatedMySql pair = await ReplicatedMySql.StartAsync(isMySql);
         (CcrRuntime ccr, Db[] both) = await StartAsync(pair.Stock);
         ccr.Database("stock").Standbys!.Patience = 1_000;
-        System.Collections.Concurrent.ConcurrentBag<int> confirmed = [];
+        ConcurrentBag<int> confirmed = [];
         (int last, bool isOver) = (0, false);
         Task[] clients = [.. Enumerable.Range(0, 4).Select(client => Task.Run(async () =>
         {

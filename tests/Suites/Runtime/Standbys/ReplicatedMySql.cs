@@ -48,11 +48,11 @@ internal sealed class ReplicatedMySql : IAsyncDisposable
         await Primary.KillAsync();
         await Replica.ExecuteAsync("STOP REPLICA IO_THREAD");
         await Until.TrueAsync(
-            async () => await Replica.ScalarAsync(
-                "SELECT count(*) FROM information_schema.processlist WHERE state LIKE '%has read all relay log%'") == "1"
-                && await Replica.ScalarAsync(
-                    "SELECT count(*) FROM information_schema.processlist WHERE user = 'system user' "
-                    + "AND state NOT LIKE '%has read all%' AND state NOT LIKE 'Waiting for an event%'") == "0",
+            async () => await Replica.ScalarAsync("""
+                SELECT sum(state LIKE '%has read all relay log%') = 1
+                    AND sum(state NOT LIKE '%has read all%' AND state NOT LIKE 'Waiting for an event%') = 0
+                FROM information_schema.processlist WHERE user = 'system user'
+                """) == "1",
             "the replica has applied its relay log");
         await Replica.ExecuteAsync("STOP REPLICA; RESET REPLICA ALL; SET GLOBAL read_only = OFF");
         await Primary.DisposeAsync();

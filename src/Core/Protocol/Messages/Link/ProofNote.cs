@@ -40,7 +40,9 @@ internal sealed record ProofKey(Guid Key) : IBerValue
     }
 }
 
-/// <summary>Carries proofs between the parts of a transaction, which have their databases on different servers.</summary>
+/// <summary>
+/// Carries proofs between the parts of a transaction, which have their databases on different servers.
+/// </summary>
 internal sealed record ProofNote(ProofPurpose Purpose, IReadOnlyList<ProofKey> Keys) : IBerValue
 {
     /// <inheritdoc cref="ProofNote"/>

@@ -149,12 +149,15 @@ internal sealed class MySqlPositions(TimeProvider time) : StandbySql
             Count("Slaves_connected"));
 
         string ValueOf(params string[] ends) => rows.Skip(1)
-            .FirstOrDefault(row => ends.Any(end => row[0].EndsWith(end, StringComparison.OrdinalIgnoreCase)))?[1] ?? "0";
+            .FirstOrDefault(row => ends.Any(end => row[0].EndsWith(end, StringComparison.OrdinalIgnoreCase)))?[1]
+            ?? "0";
 
         int Count(params string[] ends) => int.Parse(ValueOf(ends), CultureInfo.InvariantCulture);
     }
 
-    /// <summary>Every replica registers with its primary. A tool that only reads the binary log usually does not.</summary>
+    /// <summary>
+    /// Every replica registers with its primary. A tool that only reads the binary log usually does not.
+    /// </summary>
     private async Task<ReplicaList> ListAsync(StandbyQuery query, State state)
     {
         (Server server, ReplicaList? before) = (state.Server, _list);

@@ -71,8 +71,8 @@ internal sealed class ReplicaReader(ReplicaAddress address, string primary, bool
     private IEnumerable<DbConnection> ConnectionsLike(DbConnection template)
     {
         MethodInvoker? clone = MySqlNames.CloneWith.InvokerFor(template);
-        foreach (string host in address.Hosts.Split(',')
-            .Where(one => clone is not null && address.Port is not "" && Uri.CheckHostName(one) != UriHostNameType.Unknown))
+        foreach (string host in address.Hosts.Split(',').Where(
+            one => clone is not null && address.Port is not "" && Uri.CheckHostName(one) != UriHostNameType.Unknown))
         {
             StringBuilder text = new($"{template.ConnectionString};{Settings}");
             DbConnectionStringBuilder.AppendKeyValuePair(text, "Server", host);
