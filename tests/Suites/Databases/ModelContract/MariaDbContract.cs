@@ -48,6 +48,12 @@ internal static class MariaDbContract
         c: UPDATE t SET v = 2 WHERE id = 1 AND v = 0; SELECT ROW_COUNT() => waits
         b: COMMIT
         c: resume => 0
+        # An update of the key moves the row. A new stamp relies on its count.
+        c: UPDATE t SET id = 3 WHERE id = 2; SELECT ROW_COUNT() => 1
+        c: UPDATE t SET id = 4 WHERE id = 2; SELECT ROW_COUNT() => 0
+        c: UPDATE t SET id = 1 WHERE id = 3 => !1062
+        c: INSERT INTO t VALUES (2, 0); SELECT id FROM t ORDER BY id => 1 | 2 | 3
+        c: SELECT 1 /*M!100300 + 2 */ /*M!990000 + 4 */ => 3
         """;
 
     public const string SessionsAndCrash = """

@@ -19,6 +19,7 @@ internal static class MariaDbCatalog
         "log_bin" or "read_only" or "innodb_read_only" or "rpl_semi_sync_master_enabled" => 0L,
         "rpl_semi_sync_master_wait_point" => "AFTER_COMMIT",
         "server_id" => server.SystemId,
+        "version" => "10.11.0-MariaDB",
         "port" => 3306L,
         "hostname" => server.Machine,
         "datadir" => "/data",

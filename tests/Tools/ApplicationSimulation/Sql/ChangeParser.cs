@@ -31,7 +31,15 @@ internal sealed class ChangeParser(Tokens tokens, QueryParser queries, Expressio
             {
                 s.Session.Transaction.Lock(row.Row!);
                 object?[]? values = change(row);
-                s.Session.Write(row.Row!, values);
+                Row target = values is null ? row.Row! : row.Row!.Table.RowOf(values);
+                if (target != row.Row)
+                {
+                    s.Session.Transaction.WaitFor(target);
+                    s.Session.Write(
+                        row.Row!, target.Committed is null ? null : throw s.Session.Error(ErrorCode.DuplicateKey));
+                }
+
+                s.Session.Write(target, values);
                 changed.Add(values ?? row.Values!);
             }
 

@@ -111,7 +111,8 @@ internal sealed class Tokens(List<Token> all)
         ReadOnlySpan<char> rest = sql.AsSpan(at);
         int skipped = rest switch
         {
-            ['/', '*', 'M', '!', ..] => 4, // MariaDB executes the content
+            ['/', '*', 'M', '!', ' ', ..] => 4, // MariaDB executes the content
+            ['/', '*', 'M', '!', '1', '0', ..] => 10, // the model has version 10.11
             ['/', '*', ..] => rest.IndexOf("*/") + 2,
             ['*', '/', ..] => 2,
             _ => char.IsWhiteSpace(rest[0]) ? 1 : 0,
