@@ -107,7 +107,7 @@ internal sealed class ProofJudge(XaDatabase database, ProofWriter writer, ProofK
         await database.Dialect.RequirePrimaryAsync(connection, limit).ConfigureAwait(false);
         await Watch.RefreshAsync(connection, limit).ConfigureAwait(false);
         StandbyWatch.View view = Watch.Latest!;
-        uint identity = await keeper.IdentityAsync(database, connection, limit).ConfigureAwait(false);
+        uint identity = await ProofKeeper.IdentityAsync(database, connection, limit).ConfigureAwait(false);
         CommitProof[] proofs = [.. rows.Where(row => !IsGap(row)).Select(CommitProof.OfKey)];
         List<CommitProof> stamps = [];
         if (proofs is [_, ..] && await Store.MayReadAsync(connection, limit).ConfigureAwait(false))

@@ -150,7 +150,8 @@ internal sealed class ProofKeeper : IAsyncDisposable
         _job.Wake();
     }
 
-    public async Task<uint> IdentityAsync(XaDatabase database, DbConnection connection, CancellationToken cancel) =>
+    public static async Task<uint> IdentityAsync(
+        XaDatabase database, DbConnection connection, CancellationToken cancel) =>
         CommitProof.IdentityOf(
             (await database.Decider.Store.IdentityAsync(connection, "", cancel).ConfigureAwait(false))
             .ToString(CultureInfo.InvariantCulture));

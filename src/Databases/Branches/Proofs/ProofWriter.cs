@@ -232,7 +232,7 @@ internal sealed class ProofWriter
             _keeper.StampIsMissing(_database);
         }
 
-        _identity = await _keeper.IdentityAsync(_database, connection, limit).ConfigureAwait(false);
+        _identity = await ProofKeeper.IdentityAsync(_database, connection, limit).ConfigureAwait(false);
         Stamp first = StampOf(new StampSeries(), CommitProof.WriterOf($"{Guid.NewGuid()}"));
         await store.ChangeKeysAsync(connection, [first.Key], [], limit).ConfigureAwait(false);
         return _series = first;

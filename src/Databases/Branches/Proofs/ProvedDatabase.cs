@@ -36,7 +36,7 @@ internal sealed record ProvedDatabase(XaDatabase Database, ProofWriter Writer, P
     /// <param name="mayHaveLost">True if a named database may have been promoted. A tenant may hold its proofs.</param>
     public void Notice(bool mayHaveLost)
     {
-        if (ServerOf(Database) is { } now && now != _noticed)
+        if (Database.Standbys!.Latest?.Timeline is { } now && now != _noticed)
         {
             bool isNew = (_noticed ?? Judge.Compared) is { } before ? before != now : now.MayBePromoted;
             (IsDue, _isUnread, _noticed) = (IsDue || isNew, _isUnread || isNew, now);
