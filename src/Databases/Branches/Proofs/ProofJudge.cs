@@ -80,7 +80,7 @@ internal sealed class ProofJudge(XaDatabase database, ProofWriter writer, ProofK
         Watch.Inherited = lost is [_, ..] ? TextOfLoss(lost, facts)
             : open.Any(row => !IsOwn(row))
                 ? $"Another process has committed in {database.Name} without a standby, which has not caught up yet. "
-                    + "Its promotion can split transactions."
+                    + "Its promotion can split transactions. If you have removed it, this report ends within 10 minutes."
             : null;
         foreach ((Guid row, Guid? next) in changes)
         {
@@ -191,8 +191,8 @@ internal sealed class ProofJudge(XaDatabase database, ProofWriter writer, ProofK
         foreach (Guid row in Watch.WhyLeftOut is null ? open : [])
         {
             bool hasCaughtUp = view.HasStandbys && view.Confirmed >= _seen[row].Position;
-            bool isRemoved = !view.HasStandbys
-                && (database.Time.GetUtcNow() - TimeOf(row)).TotalMilliseconds >= KnownStandby.ForgottenMs;
+            bool isRemoved = !view.HasStandbys && (view.IgnoresAny
+                || (database.Time.GetUtcNow() - TimeOf(row)).TotalMilliseconds >= KnownStandby.ForgottenMs);
             if (IsGap(row) && (hasCaughtUp || isRemoved))
             {
                 changes[row] = StandbyGap.OfKey(row).ClosedAt(view.Flushed).Key;

@@ -21,6 +21,9 @@ internal sealed class StandbySet(string database, string howToGrant)
     /// <summary>True if the server has no standby, or waits for all of them itself.</summary>
     public bool NeedsNoWait { get; private set; } = true;
 
+    /// <summary>True if the last reading has shown a standby that is declared harmless.</summary>
+    public bool IgnoresAny { get; private set; }
+
     public bool IsEmpty => _all.Count == 0;
 
     /// <summary>The name by which the standby that is furthest behind can be declared.</summary>
@@ -34,6 +37,7 @@ internal sealed class StandbySet(string database, string howToGrant)
     /// <param name="endedMs">When it has arrived.</param>
     public void Take(StandbyReading reading, Func<Receiver, bool> isIgnored, long beganMs, long endedMs)
     {
+        IgnoresAny = reading.Receivers.Any(isIgnored);
         _all.RemoveAll(one => isIgnored(one.Last));
         Receiver[] connected = Array.FindAll(reading.Receivers, one => one.Kind != ReceiverKind.Missing);
         foreach (KnownStandby known in _all.Where(one => connected.All(now => now.Process != one.Last.Process)))

@@ -110,6 +110,7 @@ internal sealed partial class StandbyWatch
                 Confirmed = _standbys.Confirmed,
                 NeedsNoWait = _standbys.NeedsNoWait,
                 HasStandbys = !_standbys.IsEmpty,
+                IgnoresAny = _standbys.IgnoresAny,
                 Timeline = timeline,
             };
             Ended.TakeReading(view.Reign, view.Flushed, view.Confirmed, beganMs);
@@ -149,6 +150,9 @@ internal sealed partial class StandbyWatch
         public bool NeedsNoWait { get; init; }
 
         public bool HasStandbys { get; init; }
+
+        /// <inheritdoc cref="StandbySet.IgnoresAny"/>
+        public bool IgnoresAny { get; init; }
 
         /// <summary>That of <see cref="Reign"/> may be from before a restart.</summary>
         public required ServerTimeline Timeline { get; init; }

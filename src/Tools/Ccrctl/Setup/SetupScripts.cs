@@ -30,7 +30,6 @@ internal static class SetupScripts
         --   performance_schema = ON, in MySQL
         -- Grant CONNECTION ADMIN (MySQL: CONNECTION_ADMIN) only if Ccr also has to
         -- end the connections of other users. Without it, Ccr warns at its start.
-        -- With a replica, use semi-synchronous replication with a long timeout.
         """;
 
     public static Dictionary<string, Func<string, bool, string>> ByEngine { get; } = new()

@@ -139,6 +139,19 @@ public sealed class LostDataTests(Servers servers, ITestOutputHelper output) : S
     }
 
     [Fact]
+    public async Task The_declaration_of_a_standby_clears_the_health_at_the_next_start()
+    {
+        Db[] both = [await DatabaseAsync("orders"), await DatabaseAsync("stock", cluster: Primary)];
+        await Primary.ExecuteAsync(Slot);
+        await SellAsync(await StartAsync(both, "named"), isAssisted: false, 1, both);
+        await StopReplicasAsync();
+
+        await StartReplicaAsync([.. SettingsOf(both), "Ccr:AcceptedRisks=standby-never-promoted:far"]);
+
+        Assert.Equal("Healthy", await HealthAsync(LastReplica));
+    }
+
+    [Fact]
     public async Task A_database_that_was_dropped_and_created_again_has_lost_nothing()
     {
         Db[] both = [await DatabaseAsync("orders"), await DatabaseAsync("stock", cluster: Primary)];

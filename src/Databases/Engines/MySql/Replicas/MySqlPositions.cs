@@ -36,9 +36,11 @@ internal sealed class MySqlPositions(TimeProvider time) : StandbySql
 
     public override bool IsReadWithWrite => false;
 
+    /// <summary>A session keeps the global privileges that it had at its login.</summary>
     public override string HowToGrant =>
-        $"Grant {(_server is { IsMariaDb: false } ? MySqlGrants : MariaDbGrants)} to the application's user, on the "
-        + "primary and on the replica. Ccr connects to the replica's report_host and report_port.";
+        "The application's user needs the same password on the replica, and on both servers the privileges "
+        + $"{(_server is { IsMariaDb: false } ? MySqlGrants : MariaDbGrants)}. Restart the application after a GRANT. "
+        + "Ccr connects to the replica's report_host and report_port.";
 
     public override (string Life, bool HasLog)? ServerOf(DbConnection connection) =>
         ServerSettings.Of(connection) is { } server
