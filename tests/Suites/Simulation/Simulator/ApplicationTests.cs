@@ -10,7 +10,8 @@ public sealed class ApplicationTests
     [
         "told Committed", "told RolledBack", "told Unknown", "retry", "message delivered", "failover", "restore",
         "clone", "statements for standalone branches", "fault StandbyStall", "snapshot", "fault Promotion",
-        "fault StandbyLeaves", "fault AsynchronousPromotion",
+        "fault StandbyLeaves", "fault AsynchronousPromotion", "fault Switchover", "fault RestartAfterPromotion",
+        "split, reported",
         .. Enum.GetValues<Fault>().Select(fault => $"fault {fault}"),
     ];
 

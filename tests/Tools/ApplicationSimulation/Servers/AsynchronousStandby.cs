@@ -13,6 +13,9 @@ internal sealed class AsynchronousStandby(Server primary, TimeSpan lag)
 
     public bool Hangs { get; set; }
 
+    /// <summary>The primary shows its replication slot, also while it is not connected.</summary>
+    public bool HasSlot { get; init; }
+
     /// <summary>Sends what the primary has written since the last call.</summary>
     public void Ship()
     {

@@ -27,10 +27,13 @@ internal static class ModelStandbys
     /// <summary>The position of a second standby cannot be read.</summary>
     private static IEnumerable<string> Receivers(Server server)
     {
-        (ReceiverKind Kind, long Position)[] all = server.Follower is { } follower
-            ? [(ReceiverKind.Asynchronous, follower.Received.Position)]
-            : [(ReceiverKind.Synchronous, server.Replicated), (ReceiverKind.Asynchronous, 0)];
+        (string Slot, ReceiverKind Kind, long Position)[] all = server.Follower is { } follower
+            ? [(follower.HasSlot ? "follower" : "", ReceiverKind.Asynchronous, follower.Received.Position)]
+            : [("", ReceiverKind.Synchronous, server.Replicated), ("", ReceiverKind.Asynchronous, 0)];
         return all.Take(server.Standbys)
-            .Select((one, process) => $"{process}\twalreceiver\t\t{(int)one.Kind}\t{one.Position}");
+            .Select((one, process) => $"{process}\twalreceiver\t{one.Slot}\t{(int)one.Kind}\t{one.Position}")
+            .Concat(all.Skip(server.Standbys).Concat(server.HasIdleSlot ? [("idle", ReceiverKind.Missing, 1)] : [])
+                .Where(one => one.Slot is not "")
+                .Select(one => $"\t\t{one.Slot}\t{(int)ReceiverKind.Missing}\t{one.Position}"));
     }
 }

@@ -60,6 +60,9 @@ internal sealed class Server(string host, string database, bool isPostgreSql, IS
     /// <summary>Its asynchronous standby, if it has no synchronous one.</summary>
     public AsynchronousStandby? Follower { get; set; }
 
+    /// <summary>It has the replication slot of a standby that never connects.</summary>
+    public bool HasIdleSlot { get; set; }
+
     /// <summary>The number of connected standbys.</summary>
     public int Standbys => HasSecondStandby ? 2 : HasStandby || Follower is { IsConnected: true } ? 1 : 0;
 
@@ -116,6 +119,13 @@ internal sealed class Server(string host, string database, bool isPostgreSql, IS
         {
             (IsDown, Started, Recovered, Replayed) = (false, clock.Now, clock.Now, Storage.Position);
         }
+    }
+
+    /// <summary>It starts without recovery, as after a clean stop.</summary>
+    public void Restart()
+    {
+        Crash();
+        (IsDown, Started, Replayed) = (false, clock.Now, null);
     }
 
     public void StallStandby() => _standby ??= Storage.Copy();

@@ -139,7 +139,7 @@ internal sealed class Balancer
     private async Task<ConnectionEnd?> SendAsync(WebRequest request)
     {
         List<Replica> ready = _world.Replicas.FindAll(one => one.Application.Name == request.Headers.Host
-            && one is { Host: { HasStarted: true, UnroutedSinceUs: null }, IsStopping: false }
+            && one is { HasStarted: true, Host.UnroutedSinceUs: null, IsStopping: false }
             && (!one.Process.IsFrozen || Random.Chance(0.2)));
         try
         {

@@ -19,8 +19,6 @@ internal sealed class ServiceHost(Deployment world, Replica replica) : IHostLife
 
     public int Port { get; private set; }
 
-    public bool HasStarted { get; private set; }
-
     /// <summary>Since when the balancer sends it no requests. Null while it does.</summary>
     public long? UnroutedSinceUs { get; set; }
 
@@ -48,7 +46,6 @@ internal sealed class ServiceHost(Deployment world, Replica replica) : IHostLife
 
         _app.Run(new ServiceHandler(world, replica, ccr, Workload).HandleAsync);
         await _app.StartAsync();
-        HasStarted = true;
         return ccr;
     }
 

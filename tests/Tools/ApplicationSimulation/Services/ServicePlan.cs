@@ -28,6 +28,9 @@ internal enum ServiceScenario
     /// <summary>The last service is too slow, or rejects all requests.</summary>
     Overload,
 
+    /// <summary>Each application has one database, whose standby may leave and be promoted.</summary>
+    LeavingStandbys,
+
     /// <summary>A script: an overload rolls a transaction back while one of its calls begins.</summary>
     AbandonedBegin,
 
@@ -66,6 +69,9 @@ internal sealed class ServicePlan
     /// <summary>The scripts of races take turns in the seeds 24, 56, 88 and so on.</summary>
     private const int RaceSeeds = 32, FirstRaceSeed = 24;
 
+    /// <summary>The seeds 20, 52, 84 and so on promote standbys.</summary>
+    private const int StandbySeeds = 32, FirstStandbySeed = 20;
+
     /// <summary>The script of background tasks has seeds of its own, so that the others keep their turns.</summary>
     private const int BackgroundSeeds = 512, FirstBackgroundSeed = 93;
 
@@ -77,9 +83,11 @@ internal sealed class ServicePlan
         Scenario = seed % WaitSeeds == 0 ? waits[seed / WaitSeeds % waits.Length]
             : seed % RaceSeeds == FirstRaceSeed ? races[seed / RaceSeeds % races.Length]
             : seed % BackgroundSeeds == FirstBackgroundSeed ? ServiceScenario.BackgroundRuns
+            : seed % StandbySeeds == FirstStandbySeed ? ServiceScenario.LeavingStandbys
             : random.Pick(
-                [.. all[..(int)ServiceScenario.AbandonedBegin], ServiceScenario.Mixed, ServiceScenario.Gateway]);
-        IsDiamond = random.Chance(0.5) || IsRace;
+                [.. all[..(int)ServiceScenario.LeavingStandbys], ServiceScenario.Mixed, ServiceScenario.Gateway]);
+        bool hasStandbys = Scenario == ServiceScenario.LeavingStandbys;
+        IsDiamond = random.Chance(hasStandbys ? 0.2 : 0.5) || IsRace;
         (HasReaders, AwaitsSlots) = (random.Chance(0.25) && !HasWaits && !IsRace, random.Chance(0.4));
         Applications = IsDiamond
             ? [Draw("shop", "billing", "depot"), Draw("billing", "bank"), Draw("depot", "bank"), Draw("bank")]
@@ -108,6 +116,11 @@ internal sealed class ServicePlan
 
         ApplicationPlan Draw(string name, params string[] calls)
         {
+            if (hasStandbys)
+            {
+                return new ApplicationPlan(name, [new($"{name}_db", true)], null, random.Pick([1, 1, 1, 2]), calls);
+            }
+
             List<DatabasePlan> databases = [.. Enumerable.Range(1, random.Chance(HasReaders ? 0.7 : 0.15) ? 2 : 1)
                 .Select(number => new DatabasePlan($"{name}_db{number}", random.Chance(0.6) || HasWaits))];
             string? outbox = random.Chance(0.25) && !HasWaits ? random.Pick(databases).Name : null;

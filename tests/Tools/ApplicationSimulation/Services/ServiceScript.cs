@@ -15,7 +15,7 @@ internal sealed class ServiceScript(Deployment world, ServicePlan plan)
     public async Task StartAsync()
     {
         bool waits = plan.Scenario != ServiceScenario.Mixed || Random.Chance(0.8);
-        while (waits && world.Replicas.Count(one => one.Host!.HasStarted) < plan.Applications.Sum(one => one.Replicas))
+        while (waits && world.Replicas.Count(one => one.HasStarted) < plan.Applications.Sum(one => one.Replicas))
         {
             await PauseAsync(Second / 10);
         }
@@ -113,7 +113,7 @@ internal sealed class ServiceScript(Deployment world, ServicePlan plan)
         List<Replica> blue = world.ReplicasOf(service);
         List<Replica> green = [.. Enumerable.Range(0, Random.Next(1, 3)).Select(_ => world.Start(service))];
         green.ForEach(one => one.Host!.UnroutedSinceUs = long.MinValue / 2);
-        while (!green.TrueForAll(one => one.Host!.HasStarted))
+        while (!green.TrueForAll(one => one.HasStarted))
         {
             await PauseAsync(Second / 10);
         }
@@ -134,7 +134,7 @@ internal sealed class ServiceScript(Deployment world, ServicePlan plan)
         foreach (Replica old in world.ReplicasOf(application).Take(2))
         {
             Replica next = world.Start(application);
-            while (!next.Host!.HasStarted)
+            while (!next.HasStarted)
             {
                 await PauseAsync(Second / 10);
             }

@@ -26,12 +26,14 @@ internal sealed class ServiceWorkload(Deployment world, Replica replica, CcrRunt
         }
 
         double rate = (Application == world.Plan.Applications[0] ? 0.5 : 0.06) / Application.Replicas;
+        rate *= world.Leaving is null ? 1 : 0.4; // its faults last much longer
+        bool isPlain = _overload is not null || world.Leaving is not null;
         List<Task> calls = [];
         for (; world.TakesCalls && !replica.IsStopping; await Deployment.PauseAsync(Random.Seconds(0, 0.3)))
         {
             if (world.HasFaults && Random.Chance(rate) && calls.Count(one => !one.IsCompleted) < 3)
             {
-                calls.Add(world.Plan.Services!.IsHarmless ? CommitAsync() : CallAsync(isPlain: _overload is not null));
+                calls.Add(world.Plan.Services!.IsHarmless ? CommitAsync() : CallAsync(isPlain));
             }
         }
 
@@ -51,7 +53,7 @@ internal sealed class ServiceWorkload(Deployment world, Replica replica, CcrRunt
     public async Task<bool> CallAsync(bool isPlain)
     {
         Call call = world.Ledger.Begin([]);
-        call.IsPlain = isPlain;
+        (call.IsPlain, call.MayBeLost) = (isPlain, world.Leaving is not null);
         await new Workload(world, replica, ccr).RunAsync(call, async (attempt, cancel) =>
         {
             await WorkAsync(attempt, cancel);
@@ -75,7 +77,7 @@ internal sealed class ServiceWorkload(Deployment world, Replica replica, CcrRunt
         bool callsFirst = Random.Chance(0.3);
         await (callsFirst ? CallServicesAsync(attempt, cancel) : UseDatabasesAsync(attempt, cancel));
         await (callsFirst ? UseDatabasesAsync(attempt, cancel) : CallServicesAsync(attempt, cancel));
-        if (Random.Chance(0.2))
+        if (Random.Chance(0.2) && world.Leaving is null)
         {
             ccr.AfterCommit(() =>
             {
@@ -99,6 +101,7 @@ internal sealed class ServiceWorkload(Deployment world, Replica replica, CcrRunt
             }
 
             long row = world.Ledger.Write(attempt, world.ServerOf(database));
+            world.Leaving?.Check.Wrote(replica, world.ServerOf(database), attempt);
             await ExecuteAsync(database, $"INSERT INTO effects VALUES ({row})", cancel);
             if (database.Name == Application.Outbox && Random.Chance(0.7))
             {

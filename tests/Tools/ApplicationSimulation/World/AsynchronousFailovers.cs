@@ -9,26 +9,18 @@ internal enum Replication
     /// <summary>They stay connected, and up to 300 ms behind.</summary>
     Lagging,
 
-    /// <summary>One hangs or disconnects for seconds. It then returns, or is promoted.</summary>
+    /// <summary>Some hang or disconnect, and processes restart. See <see cref="LeavingStandbys"/>.</summary>
     Leaving,
 }
 
 /// <summary>
-/// Kills primaries during commits, and promotes their asynchronous standbys. A standby that has stayed within the limit
-/// must lose no transaction. The promotion of one that was left out must be reported if it has lost one.
+/// Kills primaries during commits, and promotes their asynchronous standbys. These have stayed within the limit, so
+/// they must lose no transaction.
 /// </summary>
-internal sealed class AsynchronousFailovers(Deployment world, Replication kind)
+internal sealed class AsynchronousFailovers(Deployment world)
 {
-    private const int HeuristicDamage = 61;
-
     private long _dueUs = 6_000_000;
-    private bool _hasLoss, _hasDamage, _hasKilled;
-
-    /// <summary>Null once a loss has been reported.</summary>
-    public string? WhyUnreported => _hasLoss && !_hasDamage ? "a transaction is lost, and nobody was told" : null;
-
-    /// <summary>True if Ccr has no reason to leave a standby out.</summary>
-    public bool AwaitsAll => kind == Replication.Lagging;
+    private bool _hasKilled;
 
     private Random Random => world.Random;
 
@@ -38,8 +30,7 @@ internal sealed class AsynchronousFailovers(Deployment world, Replication kind)
     /// <summary>Only the process that has prepared a branch knows that the standby has got it.</summary>
     public void Logged(int id)
     {
-        _hasDamage |= id == HeuristicDamage;
-        if (id == HeuristicDamage && AwaitsAll && !_hasKilled)
+        if (id == LossCheck.HeuristicDamage && !_hasKilled)
         {
             world.Scheduler.Fail("Promotion: damage is reported, and nothing was lost.");
         }
@@ -49,7 +40,7 @@ internal sealed class AsynchronousFailovers(Deployment world, Replication kind)
     public Action AtStatement(Replica replica, Link link, Request request, Action execute)
     {
         bool commits = request.Text.Contains("COMMIT", StringComparison.Ordinal);
-        if (!world.HasFaults || _hasLoss || !commits)
+        if (!world.HasFaults || !commits)
         {
             return execute;
         }
@@ -58,9 +49,9 @@ internal sealed class AsynchronousFailovers(Deployment world, Replication kind)
         {
             _dueUs = long.MaxValue;
             Server server = Random.Pick(world.Servers);
-            world.After(Random.Seconds(0, 0.1), AwaitsAll ? () => Kill(server, replica) : () => Leave(server));
+            world.After(Random.Seconds(0, 0.1), () => Kill(server, replica));
         }
-        else if (AwaitsAll && Random.Chance(0.1))
+        else if (Random.Chance(0.1))
         {
             world.Transcript.Event(replica.Name, $"fault {Fault.LostReply}", link.Server.Host);
             request.Answered = () => world.Scheduler.Post(replica.Process, 100, () => link.Break());
@@ -83,36 +74,11 @@ internal sealed class AsynchronousFailovers(Deployment world, Replication kind)
         Promote(server);
     }
 
-    private void Leave(Server server)
-    {
-        AsynchronousStandby standby = server.Follower!;
-        (standby.Hangs, standby.IsConnected) = Random.Chance(0.5) ? (true, true) : (false, false);
-        world.Transcript.Event(server.Host, "fault StandbyLeaves");
-        world.After(Random.Seconds(1, 9), () =>
-        {
-            if (Random.Chance(0.6))
-            {
-                Promote(server);
-                return;
-            }
-
-            (standby.Hangs, standby.IsConnected, _dueUs) = (false, true, world.Scheduler.NowUs + Random.Seconds(2, 5));
-            standby.Ship();
-        });
-    }
-
     private void Promote(Server server)
     {
         AsynchronousStandby standby = server.Follower!;
         standby.IsConnected = false;
         world.Transcript.Event(server.Host, "fault AsynchronousPromotion");
-        if (!AwaitsAll)
-        {
-            _hasLoss = world.Ledger.Returned.Exists(one => !one.Call.MayBeLost && one.Call.Writes.Contains(server)
-                && !Ledger.IsKept(standby.Received, one.Number));
-            world.Ledger.ExcuseAll();
-        }
-
         server.Crash();
         world.After(Random.Seconds(1, 4), () =>
         {

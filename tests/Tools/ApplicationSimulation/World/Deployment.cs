@@ -24,7 +24,8 @@ internal sealed class Deployment : IServerClock
         (Plan, Transcript) = (Plan.Draw(seed, Random, hasServices), new Transcript(Scheduler, isWritten));
         (Ledger, Faults) = (new Ledger(Scheduler.Fail), new Faults(this));
         Promotions = Plan.Promotion is { } promotion ? new Promotions(this, promotion) : null;
-        Failovers = Plan.Replication is { } replication ? new AsynchronousFailovers(this, replication) : null;
+        Failovers = Plan.Replication == Replication.Lagging ? new AsynchronousFailovers(this) : null;
+        Leaving = Plan.Replication == Replication.Leaving ? new LeavingStandbys(this) : null;
         Servers = [.. Plan.Databases.Select(CreateServer)];
         _sizes = Plan.Applications.ToDictionary(one => one, one => one.Replicas);
         Switchboard.Instance = Network = new Switchboard(Scheduler, Random)
@@ -51,10 +52,14 @@ internal sealed class Deployment : IServerClock
 
     public AsynchronousFailovers? Failovers { get; }
 
+    public LeavingStandbys? Leaving { get; }
+
     /// <summary>In the order of the plan's databases. A clone comes last.</summary>
     public List<Server> Servers { get; }
 
     public List<Replica> Replicas => _replicas.FindAll(one => !one.Process.IsDead && !one.IsStaging);
+
+    public bool HasLostProcess => _replicas.Exists(one => one is { HasStarted: true, Process.IsDead: true });
 
     public Switchboard Network { get; }
 
@@ -138,6 +143,7 @@ internal sealed class Deployment : IServerClock
         Failovers?.Logged(id.Id);
         Transcript.Count($"log event {id.Id} {id.Name}");
         Transcript.Explain(replica.Name, $"# {id.Id} {text}");
+        (id.Id == LossCheck.HeuristicDamage ? Leaving : null)?.Check.Damaged(text);
     }
 
     public void Sent(Replica replica, Link link, Request request)
@@ -169,6 +175,7 @@ internal sealed class Deployment : IServerClock
             new Dictionary<string, object?>()));
         session.Terminate();
         Failovers?.Follow(server);
+        Leaving?.Create(server);
         return server;
     }
 }

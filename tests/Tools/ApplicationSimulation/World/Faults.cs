@@ -50,6 +50,11 @@ internal sealed class Faults(Deployment world)
             return failovers.AtStatement(replica, link, request, execute);
         }
 
+        if (world.Leaving is not null)
+        {
+            return execute;
+        }
+
         if (_traps.AtStatement(replica, link, request, execute) is { } trapped)
         {
             world.Transcript.Count($"trap {world.Plan.Trap}");

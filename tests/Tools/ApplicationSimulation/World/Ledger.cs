@@ -18,10 +18,12 @@ internal sealed record Call(int Number, List<Server> Writes)
 
     public Told Told { get; set; }
 
+    public long? ToldAtUs { get; set; }
+
     /// <summary>True if its work calls all services, waits for no lock, and never fails on purpose.</summary>
     public bool IsPlain { get; set; }
 
-    /// <summary>True if it waits for no asynchronous standby, because it has one database and no message.</summary>
+    /// <summary>True if the servers have asynchronous standbys, and it sends no message.</summary>
     public bool MayBeLost { get; set; }
 }
 
@@ -31,6 +33,9 @@ internal sealed record Attempt(Call Call, long Number)
     public List<(Server Server, long Id)> Rows { get; } = Call.Writes.ConvertAll(server => (server, Number));
 
     public List<ServiceCall> Requests { get; } = [];
+
+    /// <summary>True if it waits for no asynchronous standby, because it has one database and no message.</summary>
+    public bool MayBeLost => Call.MayBeLost && Rows.DistinctBy(one => one.Server).Count() == 1;
 
     public override string ToString() => $"attempt {Number} of call {Call.Number}";
 }
@@ -61,6 +66,9 @@ internal sealed class Ledger(Action<string> fail)
     /// <summary>The attempts whose callers have been told of their commit.</summary>
     public List<Attempt> Returned =>
         [.. _calls.Where(call => call.Told == Told.Committed).Select(call => call.Attempts[^1])];
+
+    /// <summary>The attempts that a failover has split, or whose outcome it has changed.</summary>
+    public List<Attempt> Excused => [.. _attempts.Take(_excused).Where(one => ViolationOf(one) is not null)];
 
     /// <summary>True if the files have this row of an attempt, committed or prepared.</summary>
     public static bool IsKept(Storage files, long row) =>
@@ -180,29 +188,29 @@ internal sealed class Ledger(Action<string> fail)
 
     public void Check()
     {
-        foreach (Attempt attempt in _attempts.Skip(_excused).Where(one => !one.Call.MayBeLost))
+        foreach (string violation in _attempts.Skip(_excused).Select(ViolationOf).OfType<string>())
         {
-            (Call call, List<Effect?> effects) = (attempt.Call, EffectsOf(attempt));
-            bool isLast = attempt == call.Attempts[^1], hasCommitted = effects.Contains(Effect.Committed);
-            if (hasCommitted && effects.Contains(Effect.Absent))
-            {
-                fail($"Atomicity: the effects of {attempt} are {Describe(attempt)}.");
-            }
-            else if (hasCommitted && !isLast)
-            {
-                fail($"Once: {attempt} has committed, and the work was repeated.");
-            }
-            else if (call.Told == Told.Committed ? isLast && effects.Contains(Effect.Absent)
-                : call.Told == Told.RolledBack && hasCommitted)
-            {
-                fail($"Answer: the caller of {attempt} was told {call.Told}, and its effects are {Describe(attempt)}.");
-            }
-            else if ((hasCommitted || (isLast && call.Told == Told.Committed))
-                && attempt.Requests.Find(one => one.Violation is not null) is { } request)
-            {
-                fail($"{request.Violation}, and the attempt has committed.");
-            }
+            fail(violation);
         }
+    }
+
+    private string? ViolationOf(Attempt attempt)
+    {
+        (Call call, List<Effect?> effects) = (attempt.Call, EffectsOf(attempt));
+        bool isLast = attempt == call.Attempts[^1], hasCommitted = effects.Contains(Effect.Committed);
+        bool isToldWrongly = call.Told == Told.Committed
+            ? isLast && effects.Contains(Effect.Absent)
+            : call.Told == Told.RolledBack && hasCommitted;
+        return attempt.MayBeLost ? null
+            : hasCommitted && effects.Contains(Effect.Absent)
+                ? $"Atomicity: the effects of {attempt} are {Describe(attempt)}."
+            : hasCommitted && !isLast ? $"Once: {attempt} has committed, and the work was repeated."
+            : isToldWrongly
+                ? $"Answer: the caller of {attempt} was told {call.Told}, and its effects are {Describe(attempt)}."
+            : (hasCommitted || (isLast && call.Told == Told.Committed))
+                && attempt.Requests.Find(one => one.Violation is not null) is { } request
+                ? $"{request.Violation}, and the attempt has committed."
+            : null;
     }
 
     private bool IsCommitted(Attempt attempt) => EffectsOf(attempt).TrueForAll(one => one == Effect.Committed);

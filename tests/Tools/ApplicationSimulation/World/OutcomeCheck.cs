@@ -20,7 +20,7 @@ internal static partial class OutcomeCheck
     public static Action? Before(Deployment world, Link link, Request request) =>
         Ending().Match(request.Text) is { Success: true } end
             ? () => Compare(world, link, end.Groups["name"].Value, commits: end.Groups["verb"].Value == "COMMIT")
-            : world.Failovers is { AwaitsAll: true } && request.Text.Contains("PREPARE ", StringComparison.Ordinal)
+            : world.Failovers is not null && request.Text.Contains("PREPARE ", StringComparison.Ordinal)
             ? () => CheckForgetting(world)
             : null;
 
@@ -57,14 +57,14 @@ internal static partial class OutcomeCheck
             return;
         }
 
-        if (commits && world.Failovers is { AwaitsAll: true }
+        if (commits && world.Failovers is not null
             && KindOf(name, servers.ConvertAll(one => one.With(one.Follower!.Received))) is OutcomeKind.NoCommit)
         {
             world.Scheduler.Fail($"Replication: {name} is committed before the standbys have its decision.");
         }
 
         // A standby that was left out can lose a decision, or bring back a branch whose decision is forgotten.
-        if (world.Failovers is { AwaitsAll: false })
+        if (world.Leaving is not null)
         {
             return;
         }

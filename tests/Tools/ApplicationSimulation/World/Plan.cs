@@ -36,7 +36,11 @@ internal enum Scenario
 
 internal sealed record DatabasePlan(string Name, bool IsPostgreSql, DatabaseRole Role = DatabaseRole.TwoPhase)
 {
-    public override string ToString() => $"{Name} ({(IsPostgreSql ? "PostgreSQL" : "MariaDB")}, {Role})";
+    /// <summary>The application finds it by a callback.</summary>
+    public bool IsTenant { get; init; }
+
+    public override string ToString() =>
+        $"{Name} ({(IsPostgreSql ? "PostgreSQL" : "MariaDB")}, {(IsTenant ? "a tenant" : Role)})";
 }
 
 /// <summary>An application, and the services that it calls. Its first database holds its log.</summary>
@@ -57,6 +61,7 @@ internal sealed class Plan
         Databases = [.. Applications.SelectMany(one => one.Databases)];
         (StatementFaults, Faults) = (services.StatementFaults, DrawFaults(random));
         Scenario = StatementFaults > 0 && random.Chance(0.2) ? Scenario.Failover : Scenario.Ordinary;
+        Replication = services.Scenario == ServiceScenario.LeavingStandbys ? World.Replication.Leaving : null;
     }
 
     private Plan(Random random, Promotion promotion)
@@ -69,10 +74,16 @@ internal sealed class Plan
     private Plan(Random random, Replication replication)
     {
         (Replication, Databases, Faults) = (replication, [new("orders", true), new("stock", true)], []);
+        if (replication == World.Replication.Leaving && random.Chance(0.4))
+        {
+            Databases.RemoveRange(1, random.Next(2));
+            Databases.Add(new("acme", true) { IsTenant = true });
+        }
+
         Outbox = replication == World.Replication.Lagging && random.Chance(0.5) ? random.Pick(Databases).Name : null;
         Applications = [new("shop", Databases, Outbox, random.Next(1, 4), [])];
         DecidesInLog = random.Chance(0.4);
-        HasAgingDecisions = !DecidesInLog && Outbox is null;
+        HasAgingDecisions = replication == World.Replication.Lagging && !DecidesInLog && Outbox is null;
     }
 
     private Plan(Random random)
@@ -160,7 +171,7 @@ internal sealed class Plan
     public static Plan Draw(int seed, Random random, bool hasServices) =>
         hasServices ? new Plan(random, new ServicePlan(seed, random))
         : seed % 13 == 0 ? new Plan(random, Enum.GetValues<Promotion>()[seed / 13 % 4])
-        : seed % 13 == 6 ? new Plan(random, seed / 13 % 3 == 2 ? World.Replication.Leaving : World.Replication.Lagging)
+        : seed % 13 == 6 ? new Plan(random, Enum.GetValues<Replication>()[seed / 13 % 2])
         : new Plan(random);
 
     /// <summary>True if the plan's description has each of the texts that commas separate.</summary>

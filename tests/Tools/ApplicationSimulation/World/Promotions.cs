@@ -25,7 +25,7 @@ internal enum Promotion
 /// </summary>
 internal sealed class Promotions(Deployment world, Promotion kind)
 {
-    private const int HeuristicDamage = 61, LosslessFailover = 1198;
+    private const int HeuristicDamage = LossCheck.HeuristicDamage, LosslessFailover = 1198;
 
     private readonly HashSet<string> _committing = [];
     private long _dueUs = 9_000_000;

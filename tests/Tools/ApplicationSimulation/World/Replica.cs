@@ -41,6 +41,10 @@ internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
     /// <summary>Null in a seed without services, where Ccr runs without a host.</summary>
     public ServiceHost? Host { get; }
 
+    public bool HasStarted { get; private set; }
+
+    public long EndedAtUs { get; private set; } = long.MaxValue;
+
     public bool IsStopping { get; private set; }
 
     public bool IsStaging => _clone is not null;
@@ -58,6 +62,7 @@ internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
     /// <param name="isMachineLost">True if the servers never learn that its connections are closed.</param>
     public void Kill(bool isMachineLost)
     {
+        EndedAtUs = Math.Min(EndedAtUs, _world.Scheduler.NowUs);
         Network.Close(isMachineLost);
         _world.Network.Remove(Process, isMachineLost);
         _world.Scheduler.Kill(Process);
@@ -80,7 +85,8 @@ internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
     {
         if (!Process.IsDead)
         {
-            _world.Logged(this, eventId, _world.Transcript.IsWritten ? formatter(state, exception) : "");
+            bool isRead = _world.Transcript.IsWritten || eventId.Id == LossCheck.HeuristicDamage;
+            _world.Logged(this, eventId, isRead ? formatter(state, exception) : "");
         }
     }
 
@@ -111,6 +117,7 @@ internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
             return;
         }
 
+        HasStarted = true;
         await (Host is null
             ? Task.WhenAll(CallAsync(ccr), CallAsync(ccr), ReadAsync(ccr), ScanAsync(ccr.Setup.Recovery.Catalog))
             : Task.WhenAll(Host.Workload.RunCallersAsync(), ReadAsync(ccr)));
@@ -128,7 +135,7 @@ internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
         while (!IsStaging && !IsStopping && _world.TakesCalls)
         {
             await workload.CallAsync();
-            bool isBusy = _world.Plan.HasReaders || _world.Plan.Promotion is not null;
+            bool isBusy = _world.Plan.HasReaders || _world.Plan.Promotion is not null || _world.Leaving is not null;
             await Deployment.PauseAsync(_world.Random.Seconds(0, isBusy ? 1.5 : 4));
         }
     }
@@ -159,7 +166,7 @@ internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
     {
         ccr.UseName(Application.Name).UseLoggerFactory(this);
         Application.Databases.ForEach(database => Add(ccr, database));
-        _ = _world.Plan.DecidesInLog ? ccr.DecideInLog().UseLogInDatabase(_world.Plan.Databases[0].Name) : ccr;
+        _ = _world.Plan.DecidesInLog ? ccr.DecideInLog().UseLogInDatabase(Application.Databases[0].Name) : ccr;
         _ = Application.Outbox is { } outbox ? ccr.AddOutbox(outbox, this) : ccr;
         if (_world.Plan.Promotion == Promotion.DeclaredStandby)
         {
@@ -168,7 +175,7 @@ internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
         }
     }
 
-    /// <summary>It does what AddPostgreSql and AddMariaDb do, with the model's data sources.</summary>
+    /// <summary>It does what AddPostgreSql and the like do, with the model's data sources.</summary>
     private void Add(CcrBuilder ccr, DatabasePlan database)
     {
         Server server = _clone?.Database == database.Name ? _clone : _world.ServerOf(database);
@@ -181,7 +188,7 @@ internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
         }
 
         UsualDriver driver = database.IsPostgreSql ? UsualDriver.Npgsql : UsualDriver.MySqlConnector;
-        ccr.Databases.Add(new(database.Name, driver, connection, text => new ModelDataSource(Network, text))
+        NamedDatabase named = new(database.Name, driver, connection, text => new ModelDataSource(Network, text))
         {
             IsOnePhase = database.Role == DatabaseRole.OnePhase,
             RecoverySource = new SourceMaker(driver.Kind, (text, tune) =>
@@ -190,7 +197,18 @@ internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
                 tune(settings);
                 return new ModelDataSource(Network, settings.ConnectionString);
             }),
-        });
+        };
+        if (database.IsTenant)
+        {
+            TenantFinder finder = new(
+                driver.Kind, (name, _) => Task.FromResult(name == database.Name ? connection : null),
+                named.RecoverySource);
+            ccr.Tenants.Add((finder, named with { Name = "", Connection = null }));
+        }
+        else
+        {
+            ccr.Databases.Add(named);
+        }
     }
 
     private sealed class GenericDialect : DecisionDialect

@@ -63,7 +63,8 @@ internal sealed class Script(Deployment world)
             BeginOutage();
         }
 
-        await (services?.ScenarioAsync() ?? Task.WhenAll(ScenarioAsync(), PauseAsync(FaultsUs)));
+        await (world.Leaving?.RunAsync() ?? services?.ScenarioAsync()
+            ?? Task.WhenAll(ScenarioAsync(), PauseAsync(FaultsUs)));
         (world.HasFaults, world.TakesCalls, world.Scheduler.Preemption) = (false, false, 0);
         world.Transcript.Event("script", "end of faults");
         if (Plan.HasLongOutage)
@@ -81,13 +82,19 @@ internal sealed class Script(Deployment world)
             await AwaitAsync("Liveness", WhyUnsettled, RecoveryUs);
         }
 
-        if (world.Promotions is not null || world.Failovers is not null)
+        if (world.Promotions is { } promotions)
         {
-            await AwaitAsync(
-                "Promotion", () => world.Promotions?.WhyUnreported ?? world.Failovers?.WhyUnreported, RecoveryUs);
+            await AwaitAsync("Promotion", () => promotions.WhyUnreported, RecoveryUs);
         }
 
-        if (services is not null && !world.NeedsOperator)
+        if (world.Leaving is { } leaving)
+        {
+            await PauseAsync(LossCheck.ReportUs);
+            leaving.Check.Judge();
+            await leaving.CheckSilenceAsync();
+        }
+
+        if (services is not null && !world.NeedsOperator && world.Leaving is not { HasLostStore: true })
         {
             await services.CheckProgressAsync();
             await AwaitAsync("Liveness", () => WhyUnsettled() ?? services.WhySlotsStay(), RecoveryUs);

@@ -28,7 +28,7 @@ internal sealed class Workload(Deployment world, Replica replica, CcrRuntime ccr
         List<Server> writes = [.. opened.Where((_, i) => i == 0 || Random.Chance(0.92)).Select(world.ServerOf)];
         bool sends = writes.Exists(one => one.Database == world.Plan.Outbox) && Random.Chance(0.7);
         Call call = world.Ledger.Begin(writes);
-        call.MayBeLost = world.Failovers is not null && writes.Count == 1 && !sends;
+        call.MayBeLost = world.Plan.Replication is not null && !sends;
         return RunAsync(call, (attempt, cancel) => WorkAsync(attempt, opened, sends, cancel));
     }
 
@@ -54,6 +54,7 @@ internal sealed class Workload(Deployment world, Replica replica, CcrRuntime ccr
             why = $"{e.GetType().Name}: {e.Message}";
         }
 
+        call.ToldAtUs = world.Scheduler.NowUs;
         world.Transcript.Event(replica.Name, $"told {call.Told}", $"call {call.Number} {why}");
         world.Promotions?.Answered(call);
     }
@@ -76,6 +77,7 @@ internal sealed class Workload(Deployment world, Replica replica, CcrRuntime ccr
     {
         Call call = attempt.Call;
         bool ignoresErrors = Random.Chance(0.3);
+        call.Writes.ForEach(server => world.Leaving?.Check.Wrote(replica, server, attempt));
         foreach (DatabasePlan database in opened)
         {
             DbConnection connection = await ccr.OpenAsync(database.Name, cancel);
