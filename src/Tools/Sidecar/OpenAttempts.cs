@@ -18,8 +18,8 @@ internal sealed class OpenAttempts
         token is null ? null : Find(token)?.Outcome ?? _ended.Find(token);
 
     /// <summary>The error for a recent token that is known to have ended without a commit, or null.</summary>
-    public string? WhyEnded(string? token) =>
-        OutcomeOf(token) is { IsCompleted: true } known ? EndedAttempts.RefusalAfter(known.Result) : null;
+    public async Task<string?> WhyEndedAsync(string? token) =>
+        OutcomeOf(token) is { IsCompleted: true } known ? EndedAttempts.RefusalAfter(await known) : null;
 
     /// <summary>
     /// Runs the program's work with a new token for the current transaction. It ends, also by an exception, only when

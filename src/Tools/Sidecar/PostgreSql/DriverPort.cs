@@ -100,7 +100,7 @@ internal sealed class DriverPort(CcrRuntime ccr, OpenAttempts attempts, IEnumera
         Attempt? attempt = attempts.Find(login.User);
         if (attempt is null && Attempt.IsToken(login.User))
         {
-            return Fatal("28000", attempts.WhyEnded(login.User) ?? Attempt.NotOpen);
+            return Fatal("28000", await attempts.WhyEndedAsync(login.User) ?? Attempt.NotOpen);
         }
 
         // Without a name, drivers send the user name.
