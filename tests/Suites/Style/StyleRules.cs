@@ -85,7 +85,9 @@ internal static partial class StyleRules
     [GeneratedRegex(@"\b(TODO|FIXME|HACK|XXX)\b|NotImplementedException")]
     private static partial Regex Unfinished();
 
-    [GeneratedRegex(@"\bslaves?\b|\bcohorts?\b|transaction participant|coordinator node|\b(white|black)list",
+    /// <summary>MySQL has no other name for its privilege REPLICATION SLAVE.</summary>
+    [GeneratedRegex(
+        @"(?<!REPLICATION )\bslaves?\b|\bcohorts?\b|transaction participant|coordinator node|\b(white|black)list",
         RegexOptions.IgnoreCase)]
     private static partial Regex ForeignWords();
 
