@@ -6,6 +6,12 @@ namespace Ccr.Resources.Xa;
 /// <summary>Builds the command that prints a DBA's setup script, for messages about missing tables or rights.</summary>
 internal static class SetupAdvice
 {
+    /// <summary>The privileges with which Ccr reads the positions of replicas.</summary>
+    public const string OfMariaDbReplicas = "BINLOG MONITOR, REPLICA MONITOR, REPLICATION MASTER ADMIN";
+
+    /// <inheritdoc cref="OfMariaDbReplicas"/>
+    public const string OfMySqlReplicas = "REPLICATION CLIENT, REPLICATION SLAVE";
+
     /// <summary>The keywords for the user in the connection strings of Npgsql and MySqlConnector.</summary>
     private static readonly string[] UserKeywords = ["Username", "User ID", "UserId", "UID", "User", "User Name"];
 

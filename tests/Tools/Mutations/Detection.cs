@@ -112,6 +112,7 @@ internal sealed partial class Detection(SeededTree tree, int seeds, int limitSec
         ],
         Detector.Artemis => Tests("Artemis", "Ccr.Artemis.Tests.ServerTests"),
         Detector.Standbys => Tests("Runtime", "ReaderWaitTests"),
+        Detector.Proofs => Tests("Runtime", "One_sale_without_the_standby|hold_each_others_proofs"),
         Detector.Judge => Tests("Sidecar", "Ccr.Sidecar.Tests.Services.JudgeTests"),
         Detector.Sessions => Tests("Sidecar", "Seeded|Differential|AdvisoryLock"),
         Detector.Core => Tests("Core", "Ccr.AtomicActions.Tests."),

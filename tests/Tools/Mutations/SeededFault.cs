@@ -54,6 +54,9 @@ internal enum Detector
     /// <summary>The tests of Runtime/Standbys for the waits that few seeds need, with a real server.</summary>
     Standbys,
 
+    /// <summary>The tests of Runtime/Standbys for the losses that few seeds have, with real servers.</summary>
+    Proofs,
+
     /// <summary>The tests of how a sidecar judges its program's response.</summary>
     Judge,
 

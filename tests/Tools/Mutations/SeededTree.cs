@@ -114,7 +114,7 @@ internal sealed class SeededTree(string repository, string root)
             Detector.Application or Detector.Services =>
                 "tests/Tools/ApplicationSimulation/Ccr.ApplicationSimulation.csproj",
             Detector.Artemis => "tests/Suites/Artemis/Ccr.Artemis.Tests.csproj",
-            Detector.Standbys => "tests/Suites/Runtime/Ccr.Runtime.Tests.csproj",
+            Detector.Standbys or Detector.Proofs => "tests/Suites/Runtime/Ccr.Runtime.Tests.csproj",
             Detector.Judge or Detector.Sessions => "tests/Suites/Sidecar/Ccr.Sidecar.Tests.csproj",
             Detector.Core => "tests/Suites/Core/Ccr.Core.Tests.csproj",
             _ => "tests/Suites/Storage/Ccr.Storage.Tests.csproj",

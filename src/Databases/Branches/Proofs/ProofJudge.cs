@@ -80,7 +80,7 @@ internal sealed class ProofJudge(XaDatabase database, ProofWriter writer, ProofK
         Watch.Inherited = lost is [_, ..] ? TextOfLoss(lost, facts)
             : open.Any(row => !IsOwn(row))
                 ? $"Another process has committed in {database.Name} without a standby, which has not caught up yet. "
-                    + "Its promotion can split transactions. If you have removed it, this report ends within 10 minutes."
+                    + "Its promotion can split transactions. If you have removed it, this ends within 10 minutes."
             : null;
         foreach ((Guid row, Guid? next) in changes)
         {

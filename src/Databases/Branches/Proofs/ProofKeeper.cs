@@ -273,7 +273,11 @@ internal sealed class ProofKeeper : IAsyncDisposable
         Dictionary<Guid, Guid?>? changes = null;
         try
         {
-            await (subject.HasOpenProof ? subject.Writer.RepeatAsync() : Task.CompletedTask).ConfigureAwait(false);
+            if (subject.HasOpenProof)
+            {
+                await subject.Writer.RepeatAsync().ConfigureAwait(false);
+            }
+
             changes = await subject.Judge.JudgeAsync(rows, stop).ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or CcrException or OperationCanceledException)

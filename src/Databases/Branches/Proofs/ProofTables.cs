@@ -66,9 +66,14 @@ internal sealed class ProofTables(Func<XaDatabase, CancellationToken, Task<DbCon
 
         (bool hasWritten, long beganMs) = (false, time.NowMs());
         Task attempt = AttemptAsync();
-        table.Unanswered = table.HasHung ? attempt : table.Unanswered;
-        await (table.HasHung ? Task.CompletedTask : attempt).ConfigureAwait(false);
-        return hasWritten && attempt.IsCompleted;
+        if (table.HasHung)
+        {
+            table.Unanswered = attempt;
+            return false;
+        }
+
+        await attempt.ConfigureAwait(false);
+        return hasWritten;
 
         async Task AttemptAsync()
         {

@@ -1,6 +1,5 @@
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
-using static Ccr.Databases.Engines.MySql.Replicas.MySqlPositions;
 
 namespace Ccr.Ccrctl.Setup;
 
@@ -35,8 +34,9 @@ internal static class SetupScripts
     public static Dictionary<string, Func<string, bool, string>> ByEngine { get; } = new()
     {
         ["postgresql"] = PostgreSql,
-        ["mariadb"] = (user, messages) => MySql(AccountOf(user), messages, "PROCESS", MariaDbGrants),
-        ["mysql"] = (user, messages) => MySql(AccountOf(user), messages, "PROCESS, XA_RECOVER_ADMIN", MySqlGrants)
+        ["mariadb"] = (user, messages) => MySql(AccountOf(user), messages, "PROCESS", SetupAdvice.OfMariaDbReplicas),
+        ["mysql"] = (user, messages) =>
+            MySql(AccountOf(user), messages, "PROCESS, XA_RECOVER_ADMIN", SetupAdvice.OfMySqlReplicas)
             + $"\nGRANT SELECT ON performance_schema.data_lock_waits TO {AccountOf(user)};",
         ["sqlite"] = (_, _) => OnePhase(UsualDriver.Sqlite),
         ["sqlserver"] = (user, _) => OnePhase(UsualDriver.SqlClient) + SqlServerGrants(user),

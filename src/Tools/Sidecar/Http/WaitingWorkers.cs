@@ -14,7 +14,7 @@ internal sealed class WaitingWorkers
 {
     private const string Header = "ccr-worker";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5), Interval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(5), Interval = TimeSpan.FromSeconds(1);
 
     /// <summary>The transaction of each token whose worker waits.</summary>
     private readonly ConcurrentDictionary<string, string> _waiting = new(StringComparer.Ordinal);
@@ -65,7 +65,7 @@ internal sealed class WaitingWorkers
         catch (OperationCanceledException) when (workers > 0)
         {
             throw new InvalidOperationException(
-                $"The program has had no free worker for {Patience.TotalSeconds} s. {_waiting.Count} of its workers "
+                $"The program has had no free worker for {WaitMax.TotalSeconds} s. {_waiting.Count} of its workers "
                 + $"wait for an outcome to run their hooks, {workers} of them for this transaction. Raise the number "
                 + "of workers (pm.max_children in PHP-FPM), make fewer calls in a transaction, or use the database "
                 + "queue instead of hooks.");
@@ -79,7 +79,7 @@ internal sealed class WaitingWorkers
     /// <summary>The workers that wait for this transaction, if no worker has taken any request for too long.</summary>
     private int WorkersInTheWay(string transaction, string token) =>
         _queued.TryGetValue(token, out long sent)
-        && Stopwatch.GetElapsedTime(Math.Max(sent, Volatile.Read(ref _lastWatch))) >= Patience
+        && Stopwatch.GetElapsedTime(Math.Max(sent, Volatile.Read(ref _lastWatch))) >= WaitMax
             ? _waiting.Count(worker => worker.Value == transaction)
             : 0;
 }

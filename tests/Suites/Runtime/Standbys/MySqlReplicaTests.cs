@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using Ccr.Databases.Engines.MySql.Replicas;
+using Ccr.Resources.Xa;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Ccr.Runtime.Tests.Standbys;
@@ -42,9 +42,16 @@ public sealed class MySqlReplicaTests(Servers servers, ITestOutputHelper output)
         await SellAsync(ccr, 1, 2, both);
         await BecomesAsync(LastReplica, HealthStatus.Degraded, "do not wait for the standby");
 
-        await (restarts ? StopReplicasAsync() : Task.CompletedTask);
+        if (restarts)
+        {
+            await StopReplicasAsync();
+        }
+
         await pair.FailOverAsync();
-        await (restarts ? StartReplicaAsync(SettingsOf(both)) : Task.CompletedTask);
+        if (restarts)
+        {
+            await StartReplicaAsync(SettingsOf(both));
+        }
 
         Assert.Equal((true, false), (await both[0].HasAsync(2), await both[1].HasAsync(2)));
         Assert.Contains(
@@ -62,7 +69,7 @@ public sealed class MySqlReplicaTests(Servers servers, ITestOutputHelper output)
             + $"GRANT {pair.Primary.RequiredPrivileges} ON *.* TO shop");
         (CcrRuntime ccr, Db[] both) = await StartAsync(pair.Stock with { User = "shop" });
         await SellAsync(ccr, 1, 3, both);
-        string grants = isMySql ? MySqlPositions.MySqlGrants : MySqlPositions.MariaDbGrants;
+        string grants = isMySql ? SetupAdvice.OfMySqlReplicas : SetupAdvice.OfMariaDbReplicas;
         await BecomesAsync(LastReplica, HealthStatus.Degraded, grants);
 
         await StopReplicasAsync();
@@ -123,7 +130,10 @@ public sealed class MySqlReplicaTests(Servers servers, ITestOutputHelper output)
             pair.Link.Delay = TimeSpan.FromMilliseconds(30);
             int before = confirmed.Count;
             await Until.TrueAsync(() => confirmed.Count >= before + 20, "sales go on", 120_000);
-            await (failover < 20 ? pair.FailOverAsync(getsReplica: true) : Task.CompletedTask);
+            if (failover < 20)
+            {
+                await pair.FailOverAsync(getsReplica: true);
+            }
         }
 
         Volatile.Write(ref isOver, true);

@@ -159,7 +159,7 @@ internal sealed class LeavingStandbys(Deployment world)
             await PauseAsync(100_000);
         }
 
-        bool Runs(ApplicationPlan one) => world.ReplicasOf(one).Exists(replica => replica is
-            { HasStarted: true, IsStopping: false });
+        bool Runs(ApplicationPlan one) =>
+            world.ReplicasOf(one).Exists(replica => replica is { HasStarted: true, IsStopping: false });
     }
 }

@@ -11,10 +11,6 @@ namespace Ccr.Databases.Engines.MySql.Replicas;
 /// </summary>
 internal sealed class MySqlPositions(TimeProvider time) : StandbySql
 {
-    /// <summary>The privileges in MariaDB and in MySQL.</summary>
-    public const string MariaDbGrants = "BINLOG MONITOR, SLAVE MONITOR, REPLICATION MASTER ADMIN";
-    public const string MySqlGrants = "REPLICATION CLIENT, REPLICATION SLAVE";
-
     /// <summary>The list of the replicas is read again after this time, or when their number changes.</summary>
     private const int ListMs = 1_000;
 
@@ -39,8 +35,8 @@ internal sealed class MySqlPositions(TimeProvider time) : StandbySql
     /// <summary>A session keeps the global privileges that it had at its login.</summary>
     public override string HowToGrant =>
         "The application's user needs the same password on the replica, and on both servers the privileges "
-        + $"{(_server is { IsMariaDb: false } ? MySqlGrants : MariaDbGrants)}. Restart the application after a GRANT. "
-        + "Ccr connects to the replica's report_host and report_port.";
+        + (_server is { IsMariaDb: false } ? SetupAdvice.OfMySqlReplicas : SetupAdvice.OfMariaDbReplicas)
+        + ". Restart the application after a GRANT. Ccr connects to the replica's report_host and report_port.";
 
     public override (string Life, bool HasLog)? ServerOf(DbConnection connection) =>
         ServerSettings.Of(connection) is { } server
