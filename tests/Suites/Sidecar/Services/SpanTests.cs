@@ -28,7 +28,7 @@ public sealed class Traced : Deployment
 }
 
 /// <summary>The spans continue the program's trace, and leave by OTLP.</summary>
-[Trait("Category", "Integration")]
+[Trait("Category", "Long")]
 public sealed class SpanTests(Traced apps) : IClassFixture<Traced>
 {
     private const string Program = "00f067aa0ba902b7", Client = "b7ad6b7169203331";
