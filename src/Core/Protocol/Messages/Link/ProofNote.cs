@@ -34,7 +34,8 @@ internal sealed record ProofKey(Guid Key) : IBerValue
     internal static ProofKey Read(ref BerReader reader, int tag)
     {
         BerReader inner = reader.Enter(tag);
-        ProofKey value = new(new Guid(inner.ReadOctets(C0, Octets, Octets), bigEndian: true));
+        ReadOnlySpan<byte> octets = inner.ReadOctets(C0, Octets, Octets); // empty after an error
+        ProofKey value = new(octets.Length == Octets ? new Guid(octets, bigEndian: true) : Guid.Empty);
         inner.End();
         return value;
     }
