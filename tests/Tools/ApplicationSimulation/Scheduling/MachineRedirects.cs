@@ -66,6 +66,15 @@ public static class MachineRedirects
     [Replaces(typeof(Guid), "CreateVersion7")]
     public static Guid NewGuid() => new(GetBytes(16));
 
+    /// <summary>LINQ has a random source of its own.</summary>
+    [Replaces(typeof(Enumerable))]
+    public static IEnumerable<TSource> Shuffle<TSource>(IEnumerable<TSource> source)
+    {
+        TSource[] items = [.. source];
+        new Random(unchecked((int)Scheduler.Instance.NowUs)).Shuffle(items);
+        return items;
+    }
+
     /// <summary>The order of its entries would depend on hash codes, which differ between processes.</summary>
     [Replaces(typeof(ConcurrentDictionary<,>), ".ctor")]
     public static ConcurrentDictionary<TKey, TValue> NewDictionary<TKey, TValue>(IEqualityComparer<TKey>? comparer)
