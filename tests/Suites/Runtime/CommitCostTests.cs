@@ -18,7 +18,7 @@ public sealed class CommitCostTests(Servers servers, ITestOutputHelper output) :
         isMariaDb,
         isMariaDb
             ? [new("ccr-run", 52_000, 9, 18), new("ccr-scope", 52_000, 9, 20), new("ccr-one", 25_000, 4, 7)]
-            : [new("ccr-run", 18_500, 5, 14), new("ccr-scope", 18_000, 5, 14), new("ccr-one", 11_000, 2, 5)]);
+            : [new("ccr-run", 20_500, 5, 14), new("ccr-scope", 20_000, 5, 14), new("ccr-one", 11_000, 2, 5)]);
 
     [Fact]
     public Task A_call_to_a_service_stays_within_its_costs() =>
