@@ -104,6 +104,7 @@ public sealed class ControlTests(Servers servers) : SidecarTest(servers)
     [Fact]
     public async Task A_timeout_frees_the_locks_of_a_program_that_has_paused()
     {
+        await Servers.WarmUpAsync(Shop);
         using ProgramTransaction paused = await ProgramTransaction.BeginAsync(Shop, """{"timeoutMs":1500}""");
         await paused.InsertAsync("orders", Id);
 

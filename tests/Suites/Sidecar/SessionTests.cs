@@ -121,6 +121,7 @@ public sealed class SessionTests(Servers servers) : SidecarTest(servers)
     [Fact]
     public async Task A_cancel_request_ends_only_its_statement_also_a_second_time()
     {
+        await Servers.WarmUpAsync(Shop);
         await using NpgsqlConnection connection = await _transaction.OpenAsync("orders", "Command Timeout=1");
         for (int round = 0; round < 2; round++)
         {

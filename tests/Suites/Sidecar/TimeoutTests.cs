@@ -19,6 +19,7 @@ public sealed class TimeoutTests(Servers servers) : SidecarTest(servers)
     [InlineData("orders", "commit", "unknown")]
     public async Task A_frozen_database_does_not_delay_the_outcome(string frozen, string? answer, string state)
     {
+        await Servers.WarmUpAsync(Shop, frozen);
         using ProgramTransaction transaction = await ProgramTransaction.BeginAsync(Shop, First);
         await transaction.InsertAsync(frozen, Id);
         using RawDriver? driver = answer is null ? await RawDriver.OpenAsync(transaction, frozen) : null;
@@ -48,6 +49,7 @@ public sealed class TimeoutTests(Servers servers) : SidecarTest(servers)
     {
         await using SidecarProcess sidecar =
             await SidecarProcess.StartAsync("frozen", Servers.Setting("orders"), Servers.Setting("stock"));
+        await Servers.WarmUpAsync(sidecar, frozen);
         using ProgramTransaction transaction = await ProgramTransaction.BeginAsync(sidecar, First);
         using RawDriver driver = await RawDriver.OpenAsync(transaction, frozen);
         Servers.ServerOf(frozen).Pause();
@@ -69,7 +71,8 @@ public sealed class TimeoutTests(Servers servers) : SidecarTest(servers)
     [Fact]
     public async Task The_outcome_a_late_connection_and_the_log_name_the_timeout()
     {
-        using ProgramTransaction transaction = await ProgramTransaction.BeginAsync(Shop, """{"timeoutMs":"300"}""");
+        await Servers.WarmUpAsync(Shop);
+        using ProgramTransaction transaction = await ProgramTransaction.BeginAsync(Shop, """{"timeoutMs":"1000"}""");
         ControlReply open = transaction.Reply;
 
         ControlReply last = await transaction.ReadAsync();

@@ -151,7 +151,9 @@ internal sealed class SessionRelay(
         try
         {
             _session ??= await LentSession.OpenAsync(ccr, database, attempt.Closing);
-            if (!(_hasTurn = await SidecarMetrics.MeasureTurnAsync(_session.Turn.TakeAsync(attempt.Closing))))
+            _hasTurn = await SidecarMetrics.MeasureTurnAsync(_session.Turn.TakeAsync(attempt.Ending, attempt.Closing));
+            attempt.Closing.ThrowIfCancellationRequested(); // the other connection may have let go only for that
+            if (!_hasTurn)
             {
                 Fail($"Another connection to {database} is idle after its BEGIN, and both share one session. End that "
                     + "transaction first, or do this work on its connection.");
@@ -182,7 +184,7 @@ internal sealed class SessionRelay(
     private async Task WaitBlockedAsync(string why)
     {
         await Task.Delay(BlockedPause, CancellationToken.None);
-        if ((_blockedFor += BlockedPause) > SidecarLimits.Turn)
+        if ((_blockedFor += BlockedPause) > SidecarLimits.Turn && !attempt.Ending.IsCompleted)
         {
             Fail($"{database}: {why}");
         }

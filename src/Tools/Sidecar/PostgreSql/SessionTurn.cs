@@ -13,11 +13,13 @@ internal sealed class SessionTurn
     /// <summary>
     /// Returns false if the connection whose turn it is has stayed idle. It then probably waits for the caller.
     /// </summary>
-    public async Task<bool> TakeAsync(CancellationToken cancellation)
+    /// <param name="ending">Completes when the wait for begun work begins. Only that wait's limit applies then.</param>
+    /// <param name="cancellation">Cancelled when the work has ended.</param>
+    public async Task<bool> TakeAsync(Task ending, CancellationToken cancellation)
     {
         for (int moves = _moves; !await _free.WaitAsync(SidecarLimits.Turn, cancellation); moves = _moves)
         {
-            if (moves == _moves && !_awaitsServer)
+            if (moves == _moves && !_awaitsServer && !ending.IsCompleted)
             {
                 return false;
             }

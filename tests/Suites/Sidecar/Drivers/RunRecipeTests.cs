@@ -77,6 +77,7 @@ public sealed class RunRecipeTests(Servers servers) : ClientTest(servers)
     [MemberData(nameof(Languages))]
     public async Task Work_that_returns_after_its_timeout_fails(string language)
     {
+        await Servers.WarmUpAsync(Shop);
         using TestProcess program = Start(language, Shop.Socket, """{"timeoutMs":1000,"retries":0}""");
         string? token = await program.ReadLineAsync();
         await Until.TrueAsync(async () => (await WorkAsync(token, @"\q", null)).ExitCode != 0, "the token ends");

@@ -164,6 +164,9 @@ public sealed class RaceTests(Chain chain, ITestOutputHelper output) : ChainTest
     [Fact]
     public async Task The_timeout_frees_the_locks_of_a_paused_handler()
     {
+        // The first call of a new process may not reach its handler within the timeout.
+        (await Shop.RunAsync(work => work.CallAsync("billing/warm"))).AssertCommitted();
+        Billing.Requests.Clear();
         Billing.Handler = HangAsync;
 
         Ending ending = await Shop.RunAsync(work => work.CallAsync("billing/charge"), retries: 0, timeoutMs: 1_500);

@@ -181,8 +181,9 @@ public sealed class JoinTests(Servers servers) : SidecarTest(servers)
     [Fact]
     public async Task A_kept_control_connection_takes_no_late_answer_for_its_next_transaction()
     {
+        await Servers.WarmUpAsync(Shop);
         using ProgramTransaction control =
-            await ProgramTransaction.BeginAsync(Shop, """{"keep":true,"timeoutMs":100}""");
+            await ProgramTransaction.BeginAsync(Shop, """{"keep":true,"timeoutMs":1000}""");
         Assert.Equal("failed", (await control.ReadAsync()).State);
 
         Assert.Equal("open", (await control.SendAsync("commit\n{\"keep\":true}")).State);

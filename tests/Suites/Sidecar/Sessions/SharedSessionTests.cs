@@ -57,14 +57,18 @@ public sealed class SharedSessionTests(Servers servers) : SidecarTest(servers)
         Assert.Equal(tenants, string.Join(',', await IdsAsync("orders", Id)).Replace(Id, ""));
     }
 
-    [Fact]
-    public async Task A_statement_that_waits_for_its_turn_is_not_dropped_from_a_commit()
+    /// <summary>With the delay, the limit of the turn is reached while the commit waits for begun work.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1_000, Traits = ["Category", "Long"])]
+    public async Task A_statement_that_waits_for_its_turn_is_not_dropped_from_a_commit(int delayMs)
     {
         using ProgramTransaction transaction = await ProgramTransaction.BeginAsync(Shop);
         using RawDriver first = await RawDriver.OpenAsync(transaction, "orders");
         using RawDriver second = await RawDriver.OpenAsync(transaction, "orders");
         await first.SendAsync([.. Extended("SELECT 1"), .. Message('H')], 'C');
         await second.WriteAsync(Query(Insert));
+        await Task.Delay(delayMs);
 
         Assert.Contains(
             "before a statement was run", (await transaction.SendAsync("commit")).Error, StringComparison.Ordinal);
@@ -198,12 +202,7 @@ public sealed class SharedSessionTests(Servers servers) : SidecarTest(servers)
         await using PostgreSqlCluster frozen = await PostgreSqlCluster.StartNewAsync();
         await using SidecarProcess sidecar = await SidecarProcess.StartAsync(
             "frozen", Servers.Setting("orders"), $"Ccr:Databases:stock:Connection={frozen.TcpConnectionString()}");
-        using (ProgramTransaction warm = await ProgramTransaction.BeginAsync(sidecar))
-        {
-            await warm.ExecuteAsync("stock", "SELECT 1");
-            await warm.SendAsync("commit");
-        }
-
+        await Servers.WarmUpAsync(sidecar, "stock");
         using ProgramTransaction transaction = await ProgramTransaction.BeginAsync(sidecar, """{"timeoutMs":3000}""");
         using RawDriver driver = await RawDriver.OpenAsync(transaction, "stock");
         frozen.Pause();

@@ -25,6 +25,17 @@ public sealed class Servers : IAsyncLifetime
     public Task<SidecarProcess> ShopAsync() =>
         _shop ??= SidecarProcess.StartAsync("shop", Setting("orders"), Setting("stock"));
 
+    /// <summary>
+    /// A sidecar's first transaction connects and compiles code, which can take seconds on a busy machine. So a test
+    /// whose work must come before a short timeout calls this first.
+    /// </summary>
+    public static async Task WarmUpAsync(SidecarProcess sidecar, string database = "orders")
+    {
+        using ProgramTransaction transaction = await ProgramTransaction.BeginAsync(sidecar);
+        await transaction.ExecuteAsync(database, "SELECT 1");
+        Assert.Equal("committed", (await transaction.SendAsync("commit")).State);
+    }
+
     /// <summary>The committed rows of the ledger that begin with the prefix, in order.</summary>
     public async Task<string[]> IdsAsync(string database, string prefix = "") =>
         (await ServerOf(database).ScalarAsync(
