@@ -40,6 +40,9 @@ internal sealed class Attempt(CancellationToken stopped, Func<bool>? isLate = nu
 
     public string Token { get; } = TokenPrefix + RandomNumberGenerator.GetHexString(TokenDigits, lowercase: true);
 
+    /// <summary>The transaction's ID.</summary>
+    public string? Id => _context?.Id.ToString();
+
     public bool IsUsed { get; private set; }
 
     /// <summary>Completes when it is known whether the work has committed.</summary>

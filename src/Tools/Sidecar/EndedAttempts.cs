@@ -10,13 +10,10 @@ internal sealed class EndedAttempts(TimeProvider time)
     private readonly Queue<(string Token, long Ended)> _inOrder = [];
 
     /// <summary>The error for late work. It is null after a commit, because the work is then ordinary.</summary>
-    public static string? RefusalAfter(ControlReply outcome) => outcome.State switch
-    {
-        ControlReply.Committed => null,
-        ControlReply.Failed =>
-            $"This work belongs to a request or a run that has ended without a commit. {outcome.Error}",
-        _ => $"This work belongs to a request or a run that has ended with an unknown outcome. {outcome.Error}",
-    };
+    public static string? RefusalAfter(ControlReply outcome) => outcome.State == ControlReply.Committed ? null
+        : $"This work belongs to a request or a run of transaction {outcome.Id} that has ended "
+            + (outcome.State == ControlReply.Failed ? "without a commit" : "with an unknown outcome")
+            + $". {outcome.Error} Start work that must outlive a transaction in an after-commit hook, or before it.";
 
     /// <summary>An outcome in a form that is small enough to be kept.</summary>
     public static ControlReply Shorten(ControlReply outcome) =>

@@ -50,7 +50,7 @@ internal sealed class OpenAttempts
         {
             // The program may still be at its work, and a caller's retry waits for the end of that.
             _ended.Add(attempt.Token, !stopped.IsCancellationRequested ? outcome : Task.FromResult(
-                EndedAttempts.Shorten(new(ControlReply.Failed) { Error = attempt.WhyClosed })));
+                EndedAttempts.Shorten(new(ControlReply.Failed) { Id = attempt.Id, Error = attempt.WhyClosed })));
             _byToken.TryRemove(attempt.Token, out _);
             await attempt.CloseAsync(isGivenUp: !mayCommit);
         }

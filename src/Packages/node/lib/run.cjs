@@ -4,7 +4,9 @@ const { transact } = require('./control.cjs');
 const { patchStaticImports } = require('./loading.cjs');
 const { Scope, current, outside } = require('./scope.cjs');
 
-const TOO_LATE = 'This work belongs to a request or a run that has ended, and whose transaction has not committed.';
+const tooLate = ({ id, state }) =>
+  `This work began after the end of its request or its run, and the outcome of transaction ${id} is ${state}. ` +
+  'Start work that must outlive a transaction with afterCommit, or before the transaction.';
 
 const errorOf = ({ error, state, code, id }, cause) => Object.assign(new Error(error, { cause }), { state, code, id });
 
@@ -12,7 +14,7 @@ async function run(work, options = {}) {
   if (current()?.isLate) await current().outcome;
   const outer = current();
   if (!outer) return outside(() => runAlone(work, options));
-  if (outer.isLate) throw errorOf({ error: TOO_LATE, state: 'failed', id: outer.id });
+  if (outer.isLate) throw errorOf({ error: tooLate(outer), state: 'failed', id: outer.id });
 
   // The outer transaction must not end in the middle of this work, whose rest would then be ordinary.
   const part = Promise.withResolvers();

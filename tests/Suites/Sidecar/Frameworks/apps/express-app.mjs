@@ -3,6 +3,7 @@ import * as ccr from 'ccr-client';
 import { once } from 'node:events';
 import { request as send } from 'node:http';
 import { setTimeout as pause } from 'node:timers/promises';
+import { inspect } from 'node:util';
 import express from 'express';
 import pg from 'pg';
 
@@ -168,6 +169,8 @@ app.post('/stream', (request, response, next) =>
   request.resume().on('end', () => work(request).then(() => response.end(), next)));
 app.post('/late', (request, response) => {
   response.end();
-  return work(request).then(() => 'done', () => 'refused').then(end => console.error(`${end} ${request.query.id}`));
+  const refusal = error => inspect(error).includes(`transaction ${request.get('ccr-transaction-id')}`) &&
+    inspect(error).includes('after-commit hook') ? 'refused' : inspect(error);
+  return work(request).then(() => 'done', refusal).then(end => console.error(`${end} ${request.query.id}`));
 });
 app.listen(PORT, host);
