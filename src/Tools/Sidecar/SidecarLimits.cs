@@ -12,6 +12,12 @@ internal static class SidecarLimits
     /// <summary>The drivers' connections with an ordinary user. They leave the others to tokens and cancels.</summary>
     public const int PooledConnections = 900;
 
+    /// <summary>
+    /// The program's transactions that run at once, without Maximum Pool Size. Three databases, each also with a pool
+    /// of ten in its program, then fit into PostgreSQL's default of 100 connections.
+    /// </summary>
+    public const int Running = 16;
+
     /// <summary>The tokens whose outcomes are remembered after the end of their work.</summary>
     public const int EndedTokens = 20_000;
 
@@ -46,6 +52,9 @@ internal static class SidecarLimits
 
     /// <summary>The wait for the first line or message of a connection.</summary>
     public static readonly TimeSpan Handshake = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long a transaction counts as one of those that run at once.</summary>
+    public static readonly TimeSpan Place = TimeSpan.FromSeconds(5);
 
     /// <summary>The wait for another connection of the transaction that is idle.</summary>
     public static readonly TimeSpan Turn = TimeSpan.FromSeconds(5);

@@ -11,6 +11,9 @@ public sealed class PortTests(Servers servers) : IClassFixture<Servers>, IDispos
     private readonly List<IDisposable> _open = [];
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
 
+    /// <summary>With this database, all transactions that the socket takes run at once.</summary>
+    private string Wide => servers.Setting("orders", $"Maximum Pool Size={SidecarLimits.Connections}");
+
     [Fact]
     public async Task Silent_connections_make_room_and_do_not_hold_up_a_stop()
     {
@@ -39,7 +42,7 @@ public sealed class PortTests(Servers servers) : IClassFixture<Servers>, IDispos
     [Fact]
     public async Task Transactions_that_have_timed_out_make_room()
     {
-        await using SidecarProcess sidecar = await SidecarProcess.StartAsync("hung", servers.Setting("orders"));
+        await using SidecarProcess sidecar = await SidecarProcess.StartAsync("hung", Wide);
         ProgramTransaction[] hung = await FillAsync(sidecar, """{"timeoutMs":500}""");
         await Task.WhenAll(hung.Where(one => one.Reply.State == "open").Select(one => one.ReadAsync()));
 
@@ -51,7 +54,7 @@ public sealed class PortTests(Servers servers) : IClassFixture<Servers>, IDispos
     [Fact]
     public async Task Open_transactions_fill_the_socket_and_that_shows_in_the_health()
     {
-        await using SidecarProcess sidecar = await SidecarProcess.StartAsync("full", servers.Setting("orders"));
+        await using SidecarProcess sidecar = await SidecarProcess.StartAsync("full", Wide);
         await FillAsync(sidecar, "{}");
 
         using ProgramTransaction refused = await ProgramTransaction.BeginAsync(sidecar);

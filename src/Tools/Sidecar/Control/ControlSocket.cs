@@ -2,6 +2,7 @@ using System.Data.Common;
 using System.Diagnostics;
 using System.Transactions;
 using Ccr.Client;
+using Ccr.Sidecar.Control;
 
 namespace Ccr.Sidecar;
 
@@ -12,6 +13,8 @@ namespace Ccr.Sidecar;
 internal sealed class ControlSocket(CcrRuntime ccr, OpenAttempts attempts, ControlReply open) : IConnectionHandler
 {
     public const string Stopping = "The sidecar is stopping.";
+
+    private readonly Admission _admission = Admission.For(ccr);
 
     public ReadOnlyMemory<byte> Overloaded { get; } = new ControlReply(ControlReply.Failed)
     {
@@ -45,7 +48,7 @@ internal sealed class ControlSocket(CcrRuntime ccr, OpenAttempts attempts, Contr
                 using Activity? span = first.Watched is null ? SidecarSpans.StartRun(first.TraceParent) : null;
                 Conversation? conversation =
                     first.Watched is null ? new(attempts, open, stream, lines, first.Options) : null;
-                ControlReply outcome = await (conversation?.RunAsync(ccr, connection.Stop)
+                ControlReply outcome = await (conversation?.RunAsync(ccr, _admission, connection.Stop)
                     ?? WatchAsync(first.Watched!, stream, connection.Stop));
                 span?.SetStatus(outcome.Error is null ? ActivityStatusCode.Unset : ActivityStatusCode.Error);
                 await stream.WriteAsync(outcome.ToLine());

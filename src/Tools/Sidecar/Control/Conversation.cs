@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using System.Transactions;
 using Ccr.Client;
+using Ccr.Sidecar.Control;
 
 namespace Ccr.Sidecar;
 
@@ -18,7 +19,7 @@ internal sealed class Conversation(
 
     /// <summary>It is never disposed, because the run may outlive the conversation.</summary>
     private readonly CancellationTokenSource _abandoned = new();
-    private long _began = Stopwatch.GetTimestamp();
+    private long _began;
     private AtomicAction? _action;
     private Attempt? _attempt;
     private TaskCompletionSource<ControlReply>? _outcome;
@@ -33,8 +34,12 @@ internal sealed class Conversation(
     private TimeSpan Elapsed => Stopwatch.GetElapsedTime(Volatile.Read(ref _began));
 
     /// <summary>Returns the last line.</summary>
-    public async Task<ControlReply> RunAsync(CcrRuntime ccr, CancellationToken stop)
+    public Task<ControlReply> RunAsync(CcrRuntime ccr, Admission admission, CancellationToken stop) =>
+        admission.RunAsync(() => RunAdmittedAsync(ccr, stop), _timeout, stop);
+
+    private async Task<ControlReply> RunAdmittedAsync(CcrRuntime ccr, CancellationToken stop)
     {
+        _began = Stopwatch.GetTimestamp();
         Task<ControlReply> run = RunToEndAsync(ccr);
         while (!run.IsCompleted && !stop.IsCancellationRequested
             && _timeout + SidecarLimits.Overdue - Elapsed is { Ticks: > 0 } left)
@@ -108,7 +113,11 @@ internal sealed class Conversation(
             // Attempts that could not even open share one timeout, because the program hears nothing of them.
             _began = _attempt is null ? _began : Stopwatch.GetTimestamp();
             (_isCommitting, _attempt) = (false, null);
-            _outcome?.TrySetResult(new(ControlReply.Failed) { Error = "The work runs again with another token." });
+            _outcome?.TrySetResult(new(ControlReply.Failed)
+            {
+                Id = _action?.Id.ToString(),
+                Error = "The work runs again with another token.",
+            });
             return true;
         }
     }
