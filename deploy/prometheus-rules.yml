@@ -344,6 +344,15 @@ groups:
           runbook_url:
             "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#dead-letters{{ end }}"
 
+      - alert: CcrCompensationOverdue
+        expr: ccr:problems{ccr_kind="compensation-overdue"} > 0
+        labels: { severity: "{{ $labels.ccr_severity }}" }
+        annotations:
+          summary: "{{ $labels.ccr_node }}: A compensation is overdue."
+          runbook: operations/TROUBLESHOOTING.md#compensation-overdue
+          runbook_url:
+            "{{ with $externalLabels.ccr_docs }}{{ . }}/operations/TROUBLESHOOTING.md#compensation-overdue{{ end }}"
+
       - alert: CcrMessagesHeld
         expr: ccr:problems{ccr_kind="messages-held"} > 0
         for: 1m

@@ -1,4 +1,6 @@
+using System.Diagnostics.CodeAnalysis;
 using Ccr.Messaging;
+using Ccr.Runtime.Messaging.Jobs;
 
 namespace Ccr;
 
@@ -8,9 +10,15 @@ public sealed partial class CcrBuilder
     private static readonly TimeSpan DefaultRetention = TimeSpan.FromDays(7);
     private static readonly TimeSpan LongestRetention = TimeSpan.FromDays(36_500);
 
+    private InboxSetup? _inbox;
+
     internal OutboxSetup? Outbox { get; private set; }
 
-    internal InboxSetup? Inbox { get; private set; }
+    /// <summary>Handlers need an inbox. By default it is in the outbox's database.</summary>
+    internal InboxSetup? Inbox =>
+        _inbox ?? (Outbox is not null && Routes.Handlers.Count > 0 ? new(Outbox.Database, DefaultRetention) : null);
+
+    internal JobRoutes Routes { get; } = new();
 
     internal bool AllowsWolverineOutside { get; private set; }
 
@@ -35,6 +43,10 @@ public sealed partial class CcrBuilder
         AllowsCapOutside = true;
         return this;
     }
+
+    /// <summary>Enables <see cref="CcrRuntime.Outbox"/> without a broker, for the handlers of AddHandler.</summary>
+    /// <param name="database">The name of a database that most of the sending transactions change anyway.</param>
+    public CcrBuilder AddOutbox(string database) => Add(new OutboxSetup(database, null, NeedsContainer: false));
 
     /// <summary>Enables <see cref="CcrRuntime.Outbox"/>. Its tables are created in this database.</summary>
     /// <param name="database">The name of a database that most of the sending transactions change anyway.</param>
@@ -63,21 +75,93 @@ public sealed partial class CcrBuilder
         TimeSpan kept = retention ?? DefaultRetention;
         ArgumentOutOfRangeException.ThrowIfLessThan(kept, TimeSpan.FromSeconds(1), nameof(retention));
         ArgumentOutOfRangeException.ThrowIfGreaterThan(kept, LongestRetention, nameof(retention));
-        Inbox = Inbox is null ? new InboxSetup(database, kept)
+        _inbox = _inbox is null ? new InboxSetup(database, kept)
             : throw new InvalidOperationException("AddInbox is called twice, and a program has one inbox.");
+        return this;
+    }
+
+    /// <summary>
+    /// Handles the outbox's messages for a destination in this program. Any replica with this handler runs each of them
+    /// after its commit, in a transaction of its own. Its writes take effect once.
+    /// </summary>
+    /// <typeparam name="THandler">Is created in a new scope for each attempt, inside the transaction.</typeparam>
+    /// <param name="destination">The destination, which no longer goes to a broker.</param>
+    /// <param name="options">The concurrency, the attempts and the transaction's options.</param>
+    public CcrBuilder AddHandler<[DynamicallyAccessedMembers(ScopedHandler.Constructors)] THandler>(
+        string destination, MessageHandlerOptions? options = null)
+        where THandler : class, IMessageHandler
+    {
+        Routes.NeedsContainer = true;
+        return AddHandler(destination, ScopedHandler.HandleAsync<THandler>, options);
+    }
+
+    /// <summary>The same with a function, which needs no host.</summary>
+    /// <param name="destination">The destination, which no longer goes to a broker.</param>
+    /// <param name="handle">Runs in the transaction. It is not called for a duplicate.</param>
+    /// <param name="options">The concurrency, the attempts and the transaction's options.</param>
+    public CcrBuilder AddHandler(
+        string destination, Func<CcrRuntime, OutboxMessage, CancellationToken, Task> handle,
+        MessageHandlerOptions? options = null)
+    {
+        ArgumentNullException.ThrowIfNull(handle);
+        AddLocalDestination(destination);
+        return Routes.Handlers.TryAdd(destination, new JobHandler(destination, handle, options ?? new())) ? this
+            : throw new InvalidOperationException($"AddHandler is called twice for the destination '{destination}'.");
+    }
+
+    /// <summary>
+    /// Lets this program send to a destination whose handler only other replicas of the application have.
+    /// </summary>
+    public CcrBuilder AddLocalDestination(string destination)
+    {
+        MessageLimits.CheckName(destination, "destination", nameof(destination));
+        Routes.Local.Add(destination);
         return this;
     }
 
     private CcrBuilder Add(OutboxSetup outbox)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(outbox.Database, "database");
+        Routes.HasBroker = outbox.Sender is not null;
         Outbox = Outbox is null ? outbox
             : throw new InvalidOperationException("AddOutbox is called twice, and a program has one outbox.");
         return this;
     }
 }
 
+/// <summary>How a replica runs the messages of a local destination.</summary>
+public sealed record MessageHandlerOptions
+{
+    private const int ConcurrencyMax = 1_000;
+
+    /// <summary>How many messages each replica handles at once, up to 1,000. The default is 8.</summary>
+    public int Concurrency
+    {
+        get;
+        init
+        {
+            ArgumentOutOfRangeException.ThrowIfLessThan(value, 1);
+            ArgumentOutOfRangeException.ThrowIfGreaterThan(value, ConcurrencyMax);
+            field = value;
+        }
+    } = 8;
+
+    /// <summary>How often the handler may fail before its message becomes a dead letter. The default is 5.</summary>
+    public int AttemptsMax
+    {
+        get;
+        init
+        {
+            ArgumentOutOfRangeException.ThrowIfLessThan(value, 1);
+            field = value;
+        }
+    } = 5;
+
+    /// <summary>The isolation level and the timeout of the handler's transaction.</summary>
+    public CcrRunOptions? RunOptions { get; init; }
+}
+
 internal sealed record OutboxSetup(
-    string Database, Func<IServiceProvider?, IMessageSender> Sender, bool NeedsContainer);
+    string Database, Func<IServiceProvider?, IMessageSender>? Sender, bool NeedsContainer);
 
 internal sealed record InboxSetup(string Database, TimeSpan Retention);

@@ -187,7 +187,7 @@ public sealed partial class CcrRuntime : ICcrRunner, IAsyncDisposable, IDisposab
 
     /// <summary>
     /// The first caller starts it: the host, or code that runs before the host, such as a migration. After the stop has
-    /// begun, the parts stay usable while the service finishes its open branches.
+    /// begun, the parts stay usable while the service and the handlers of messages finish their work.
     /// </summary>
     internal Task<RunningParts> PartsAsync(CancellationToken cancellation) => _stopped is null || _parts.IsServing
         ? _started.Value.WaitAsync(cancellation)
@@ -237,6 +237,7 @@ public sealed partial class CcrRuntime : ICcrRunner, IAsyncDisposable, IDisposab
         _parts.Client.Journal = _parts.Health.Journal;
         _parts.Health.Start(Health.History);
         MetricSources.Add(Metrics);
+        _parts.StartHandlers(this);
         return _parts;
     });
 }

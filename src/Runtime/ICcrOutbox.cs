@@ -12,4 +12,14 @@ public interface ICcrOutbox
 
     /// <inheritdoc cref="Outbox.SendAsync(OutboxMessage, CancellationToken)"/>
     ValueTask SendAsync(OutboxMessage message, CancellationToken cancellationToken = default);
+
+    /// <inheritdoc cref="Outbox.CallWithCompensationAsync{T}"/>
+    Task<T> CallWithCompensationAsync<T>(
+        string destination, ReadOnlyMemory<byte> body, Func<string, CancellationToken, Task<T>> call,
+        CancellationToken cancellationToken = default);
+
+    /// <inheritdoc cref="Outbox.CallWithCompensationAsync{T}"/>
+    Task CallWithCompensationAsync(
+        string destination, ReadOnlyMemory<byte> body, Func<string, CancellationToken, Task> call,
+        CancellationToken cancellationToken = default);
 }

@@ -62,6 +62,9 @@ internal sealed class WorkNeeds
     /// </summary>
     public bool HasError { get; private set; }
 
+    /// <summary>True if the work has sent an HTTP request, for whose response it may have waited in vain.</summary>
+    public bool HasSentRequest { get; set; }
+
     public bool HasRefusedWrite { get; private set; }
 
     public void Add(NeedKind kind, string name)

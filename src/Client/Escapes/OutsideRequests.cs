@@ -89,7 +89,8 @@ internal sealed class OutsideRequests : IObserver<DiagnosticListener>, IObserver
             unentered.State.Effect.NoteRequest(describe(unentered.Context.Application));
         }
 
-        foreach (TransactionContext repeating in TransactionContext.FindRepeating())
+        foreach (TransactionContext repeating in TransactionContext.FindRepeating()
+            .Where(static one => !CompensatedCall.Covers(one)))
         {
             repeating.Effect.NoteRequest(describe(repeating.Application));
         }
@@ -123,6 +124,8 @@ internal sealed class OutsideRequests : IObserver<DiagnosticListener>, IObserver
             throw new OperationCanceledException(); // before .NET counts the request in its metrics
         }
 
+        WorkNeeds.Current?.HasSentRequest = true;
+
         // The event also arrives if only another subscriber has asked for it.
         if (value.Key != Sending
             || ServiceNames.Request.ValueOf(value.Value)
@@ -154,9 +157,9 @@ internal sealed class OutsideRequests : IObserver<DiagnosticListener>, IObserver
 
     private static string TextOf(string application, HttpMethod method, Uri address) =>
         $"The application {application} has sent a {method} request to {DestinationOf(address)}, which a "
-        + "rollback cannot undo. Send it from AfterCommit or the outbox. If it may be repeated, send it in a "
-        + $"TransactionScope with Suppress, or call AllowRepeatedRequests(\"{address.IdnHost}\") in that "
-        + "application's AddCcr. A path may follow the host.";
+        + "rollback cannot undo. Send it from AfterCommit or the outbox, or in CallWithCompensationAsync. If it may be "
+        + "repeated, send it in a TransactionScope with Suppress, or call "
+        + $"AllowRepeatedRequests(\"{address.IdnHost}\") in that application's AddCcr. A path may follow the host.";
 
     private static InvalidOperationException WouldNotJoin(HttpRequestMessage request, string service) => new(
         $"This {request.Method} request to the service {service} was not sent, because its client does not carry the "

@@ -31,6 +31,7 @@ internal static class ProblemKinds
     public const string OutboxBacklog = "outbox-backlog";
     public const string DeadLetters = "dead-letters";
     public const string MessagesHeld = "messages-held";
+    public const string CompensationOverdue = "compensation-overdue";
     public const string ConsumerWaiting = "consumer-waiting";
     public const string MessagesParked = "messages-parked";
     public const string HandlerHung = "handler-hung";
@@ -48,7 +49,7 @@ internal static class ProblemKinds
         PeerUnreachable, LogSpace, LogFull, DiskSpace, DiskFull, CertificateExpiry, ArtemisUnprotected,
         StoreUnreachable, StoreDegraded, TakeoverFailed, ServerLost, Draining, ManagerFailed, CheckFailed,
         ForeignBranches, TransactionsFailing, OutboxBacklog, DeadLetters, MessagesHeld, ConsumerWaiting, MessagesParked,
-        HandlerHung, PortUnreachable, CertificateRejected, Blocker, StandbyLeftOut, JournalDamaged,
+        HandlerHung, PortUnreachable, CertificateRejected, Blocker, StandbyLeftOut, JournalDamaged, CompensationOverdue,
     ];
 
     /// <summary>True if a node with this problem cannot take new transactions.</summary>
@@ -59,7 +60,7 @@ internal static class ProblemKinds
     public static bool IsShared(string kind) =>
         kind is DatabaseUnreachable or PeerUnreachable or DiskSpace or DiskFull or StoreUnreachable
             or PreparedBranches or ForeignBranches or TransactionsFailing or StandbyLeftOut
-            or OutboxBacklog or DeadLetters or MessagesHeld or MessagesParked;
+            or OutboxBacklog or DeadLetters or MessagesHeld or MessagesParked or CompensationOverdue;
 
     /// <summary>True if the subject is a database, a peer or a service.</summary>
     public static bool IsOfDatabaseOrPeer(string kind) => kind is DatabaseUnreachable or PeerUnreachable

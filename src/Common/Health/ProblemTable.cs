@@ -47,6 +47,7 @@ internal static class ProblemTable
         OutboxBacklog = new(ProblemKinds.OutboxBacklog, Warning, MessagesMs),
         DeadLetters = new(ProblemKinds.DeadLetters, Warning),
         MessagesHeld = new(ProblemKinds.MessagesHeld, Warning),
+        CompensationOverdue = new(ProblemKinds.CompensationOverdue, Warning),
         ConsumerWaiting = new(ProblemKinds.ConsumerWaiting, Warning, MessagesMs),
         MessagesParked = new(ProblemKinds.MessagesParked, Warning),
         HandlerHung = new(ProblemKinds.HandlerHung, Warning),

@@ -27,6 +27,7 @@ internal static class ReadingNames
     public const string OutboxDeadLetters = "outboxDeadLetters";
     public const string OutboxHeld = "outboxHeld";
     public const string OutboxBlocked = "outboxBlocked";
+    public const string CompensationsOverdue = "compensationsOverdue";
 
     // For the queue of each consumer
     public const string ConsumerSubscribed = "consumerSubscribed";

@@ -28,6 +28,7 @@ internal static class OutboxHealth
         findings.Read(ReadingNames.OutboxDeadLetters, name, counts.Dead);
         findings.Read(ReadingNames.OutboxHeld, name, counts.Held);
         findings.Read(ReadingNames.OutboxBlocked, name, counts.Blocked);
+        findings.Read(ReadingNames.CompensationsOverdue, name, counts.Overdue);
         string blocked = counts.Blocked == 0 ? "" : $" Blocked keys keep {Count(counts.Blocked, "later message")}.";
         if (counts.OldestAgeMs >= BacklogWarningMs)
         {
@@ -51,6 +52,14 @@ internal static class OutboxHealth
                 ProblemTable.MessagesHeld, counts.Held,
                 $"The outbox in {name} holds {Count(counts.Held, "message")} from before a clone, a restore or a "
                 + $"failover. Resend them in production, and discard them in a clone.{blocked}");
+        }
+
+        if (counts.Overdue > 0)
+        {
+            Add(
+                ProblemTable.CompensationOverdue, counts.Overdue,
+                $"The outbox in {name} has {Count(counts.Overdue, "overdue compensation")}. A call may have taken "
+                + $"effect without its transaction.{(why is null ? "" : $" {why}.")}");
         }
 
         void Add(ProblemRow row, long count, string cause, long ageMs = -1) =>

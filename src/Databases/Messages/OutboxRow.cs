@@ -4,13 +4,13 @@ using Ccr.Resources.Xa;
 namespace Ccr.Resources.Databases;
 
 /// <summary>A committed message, as a sender reads it.</summary>
-internal sealed class OutboxRow
+internal class OutboxRow
 {
     /// <summary>A larger body is only read when its message is about to be sent.</summary>
-    private const int InlineBytes = 8 * 1024;
+    protected const int InlineBytes = 8 * 1024;
 
     /// <summary>The message's number. Within one key, the numbers are in commit order.</summary>
-    public long Seq { get; init; }
+    public long Seq { get; set; }
 
     /// <summary>The number of its transaction's first message.</summary>
     public long FirstSeq { get; init; }
@@ -39,7 +39,7 @@ internal sealed class OutboxRow
     /// <summary>
     /// The message's <see cref="OutboxAction"/>. Empty once that transaction is known to have committed everywhere.
     /// </summary>
-    public string Action { get; init; } = "";
+    public string Action { get; set; } = "";
 
     /// <summary>The <see cref="Fingerprint"/> of the database in which the message was written.</summary>
     public string Origin { get; init; } = "";
@@ -98,4 +98,17 @@ internal sealed record OutboxGroup(string Origin, bool IsDead, long Count, long 
 /// <param name="Dead">Dead letters.</param>
 /// <param name="Held">Messages that were written in another database than this copy.</param>
 /// <param name="Blocked">Messages that have the key of a dead letter or of a held message.</param>
-internal sealed record OutboxCounts(long Waiting, long OldestAgeMs, long Dead, long Held, long Blocked);
+internal sealed record OutboxCounts(long Waiting, long OldestAgeMs, long Dead, long Held, long Blocked)
+{
+    public static OutboxCounts None { get; } = new(0, 0, 0, 0, 0);
+
+    /// <summary>The compensations among all these that should have ended by now.</summary>
+    public long Overdue { get; init; }
+
+    public OutboxCounts Add(OutboxCounts more) => new(
+        Waiting + more.Waiting, Math.Max(OldestAgeMs, more.OldestAgeMs), Dead + more.Dead, Held + more.Held,
+        Blocked + more.Blocked)
+    {
+        Overdue = Overdue + more.Overdue,
+    };
+}

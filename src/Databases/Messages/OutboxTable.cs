@@ -8,7 +8,7 @@ namespace Ccr.Resources.Databases;
 /// <summary>The messages of one application. Methods throw what the driver throws.</summary>
 /// <param name="sql">The database's statements.</param>
 /// <param name="application">A name that needs no escaping (<see cref="IsPlain"/>).</param>
-internal sealed class OutboxTable(MessageSql sql, string application)
+internal class OutboxTable(MessageSql sql, string application)
 {
     public const int PageRows = 500;
 
@@ -29,6 +29,16 @@ internal sealed class OutboxTable(MessageSql sql, string application)
     public bool StoresUnicode { get; set; }
 
     public string Own => $"application = '{Application}'";
+
+    public virtual string Name => sql.Outbox;
+
+    public string ByNumber => sql.ByNumber(Name);
+
+    /// <summary>The condition for the messages that an operator sees.</summary>
+    public virtual string Pending => Own;
+
+    /// <summary>The assignments that let a dead letter be tried again.</summary>
+    public virtual string Revival => "dead = false, attempts = 0, error = NULL, retry_at = NULL";
 
     /// <summary>Locks the row of <see cref="MessageSql.Servers"/> that lets one process send at a time.</summary>
     public string Lock => $"SELECT 1 FROM {sql.Servers} WHERE {Own} AND origin = '' FOR UPDATE";
@@ -88,7 +98,7 @@ internal sealed class OutboxTable(MessageSql sql, string application)
         if (large.Count > 0)
         {
             await Sql.RowsAsync(
-                connection, $"SELECT seq, body FROM {sql.Outbox} WHERE {Numbered(large.Keys)}",
+                connection, $"SELECT seq, body FROM {Name} WHERE {Numbered(large.Keys)}",
                 row => large[row.Number(0)].Body = (byte[])row.GetValue(1), cancel).ConfigureAwait(false);
         }
     }
@@ -96,7 +106,7 @@ internal sealed class OutboxTable(MessageSql sql, string application)
     /// <summary>Records that the transactions of these rows have committed everywhere.</summary>
     public Task MarkFinishedAsync(DbConnection connection, List<OutboxRow> rows, CancellationToken cancel) =>
         rows.Count == 0 ? Task.CompletedTask : Sql.ExecuteAsync(
-            connection, $"UPDATE {sql.OutboxByNumber} SET action = '' WHERE {Numbered(rows.Select(row => row.Seq))}",
+            connection, $"UPDATE {ByNumber} SET action = '' WHERE {Numbered(rows.Select(row => row.Seq))}",
             cancel);
 
     /// <summary>No sweep sends these rows before so many seconds have passed.</summary>
@@ -107,7 +117,7 @@ internal sealed class OutboxTable(MessageSql sql, string application)
         {
             await Sql.ExecuteAsync(
                 connection,
-                $"UPDATE {sql.OutboxByNumber} SET retry_at = {sql.DueIn(seconds, alike.Key)} WHERE {Numbered(alike)}",
+                $"UPDATE {ByNumber} SET retry_at = {sql.DueIn(seconds, alike.Key)} WHERE {Numbered(alike)}",
                 cancel).ConfigureAwait(false);
         }
     }
@@ -119,16 +129,17 @@ internal sealed class OutboxTable(MessageSql sql, string application)
         CancellationToken cancel)
     {
         List<string> statements = wasRead ? [] : [sql.BeginSending];
-        statements.AddRange(confirmed.Count == 0 ? [] : [sql.DeleteMessages(Numbered(confirmed))]);
+        statements.AddRange(confirmed.Count == 0 ? [] : [sql.Delete(Name, Numbered(confirmed))]);
         List<Parameter> reasons = [];
         foreach (IGrouping<(int, string, bool, bool), long> alike in rejected.GroupBy(
-            one => (one.Attempts, Storable(one), one.Thrown is null, one.Row.HasOptions), one => one.Row.Seq))
+            one => (one.Attempts, Storable(one.Why, one.IsTemporary), one.Thrown is null, one.Row.HasOptions),
+            one => one.Row.Seq))
         {
             (int attempts, string why, bool isByBroker, bool hasOptions) = alike.Key;
             string retry = attempts >= AttemptsMax && isByBroker ? "NULL"
                 : sql.DueIn(1 << Math.Clamp(attempts - 1, 0, AttemptsMax - 1), hasOptions);
             statements.Add(
-                $"UPDATE {sql.OutboxByNumber} SET attempts = {attempts}, dead = {attempts >= AttemptsMax}, "
+                $"UPDATE {ByNumber} SET attempts = {attempts}, dead = {attempts >= AttemptsMax}, "
                 + $"retry_at = {retry}, error = @why{reasons.Count} WHERE {Numbered(alike)}");
             reasons.Add(new Parameter($"why{reasons.Count}", why));
         }
@@ -138,12 +149,12 @@ internal sealed class OutboxTable(MessageSql sql, string application)
 
     public Task<List<OutboxGroup>> GroupsAsync(DbConnection connection, CancellationToken cancel) => Sql.RowsAsync(
         connection,
-        $"SELECT origin, dead, count(*), {sql.AgeMs("min(created_at)")} FROM {sql.Outbox} WHERE {Own} "
+        $"SELECT origin, dead, count(*), {sql.AgeMs("min(created_at)")} FROM {Name} WHERE {Pending} "
         + "GROUP BY origin, dead",
         row => new OutboxGroup(row.Text(0), row.Number(1) != 0, row.Number(2), row.Number(3)), cancel);
 
     /// <summary>Sorts the messages of these groups by what they wait for.</summary>
-    public async Task<OutboxCounts> CountAsync(
+    public virtual async Task<OutboxCounts> CountAsync(
         DbConnection connection, List<OutboxGroup> groups, Func<string, bool> isHeld, CancellationToken cancel)
     {
         long held = groups.Where(one => isHeld(one.Origin)).Sum(one => one.Count);
@@ -158,9 +169,9 @@ internal sealed class OutboxTable(MessageSql sql, string application)
         string stuck = $"(dead OR NOT {HasOrigin(others.Select(one => one.Origin))})";
         (long waiting, long ageMs) = (await Sql.RowsAsync(
             connection,
-            $"SELECT count(*), {sql.AgeMs("min(created_at)")} FROM {sql.Outbox} m LEFT JOIN (SELECT DISTINCT key_hash "
-            + $"FROM {sql.Outbox} WHERE {Own} AND {stuck}) s ON s.key_hash = m.key_hash "
-            + $"WHERE {Own} AND NOT {stuck} AND s.key_hash IS NULL",
+            $"SELECT count(*), {sql.AgeMs("min(created_at)")} FROM {Name} m LEFT JOIN (SELECT DISTINCT key_hash "
+            + $"FROM {Name} WHERE {Pending} AND {stuck}) s ON s.key_hash = m.key_hash "
+            + $"WHERE {Pending} AND NOT {stuck} AND s.key_hash IS NULL",
             row => (row.Number(0), row.Number(1)), cancel).ConfigureAwait(false))[0];
         return new OutboxCounts(waiting, Math.Max(0, ageMs), dead, held, Math.Max(0, count - waiting));
     }
@@ -172,7 +183,7 @@ internal sealed class OutboxTable(MessageSql sql, string application)
     public string Numbered(IEnumerable<long> numbers) => $"{Own} AND seq IN ({MessageSql.ListOf(numbers)})";
 
     /// <summary>The reason as this database can store it.</summary>
-    private string Storable(Rejection rejection) => (rejection.IsTemporary ? TryLater : "") + string.Concat(
-        rejection.Why.EnumerateRunes().Take(ErrorCharsMax)
+    public string Storable(string why, bool isTemporary) => (isTemporary ? TryLater : "") + string.Concat(
+        why.EnumerateRunes().Take(ErrorCharsMax)
             .Select(c => Rune.IsControl(c) ? " " : c.IsAscii || StoresUnicode ? $"{c}" : "?"));
 }

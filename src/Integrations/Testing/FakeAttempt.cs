@@ -26,6 +26,12 @@ internal sealed class FakeAttempt(IsolationLevel level, CancellationToken timedO
 
     public List<OutboxMessage> Messages { get; } = [];
 
+    /// <summary>The messages that undo the attempt's calls. No savepoint withdraws them.</summary>
+    public List<OutboxMessage> Compensations { get; } = [];
+
+    /// <summary>The keys of the calls that stay in effect if the attempt commits.</summary>
+    public List<string> ReturnedCalls { get; } = [];
+
     public HashSet<(string Consumer, string Id)> Received { get; } = [];
 
     public List<Func<Task>> Callbacks { get; } = [];
@@ -54,8 +60,10 @@ internal sealed class FakeAttempt(IsolationLevel level, CancellationToken timedO
     {
         (int messages, int callbacks, Exception? failure) = (Messages.Count, Callbacks.Count, InnerFailure);
         (string, string)[] received = [.. Received];
+        int calls = ReturnedCalls.Count;
         return () =>
         {
+            ReturnedCalls.RemoveRange(calls, ReturnedCalls.Count - calls);
             Messages.RemoveRange(messages, Messages.Count - messages);
             Callbacks.RemoveRange(callbacks, Callbacks.Count - callbacks);
             Received.IntersectWith(received);

@@ -233,6 +233,7 @@ public sealed partial class FakeCcr : ICcrRunner
             {
                 _messages.AddRange(attempt.Messages);
                 _received.UnionWith(attempt.Received);
+                attempt.Compensations.RemoveAll(undo => attempt.ReturnedCalls.Contains(undo.Id));
             }
 
             End(attempt, unknownCommits is null ? FakeCcrOutcome.Committed : FakeCcrOutcome.Unknown);
@@ -250,6 +251,7 @@ public sealed partial class FakeCcr : ICcrRunner
         lock (_lock)
         {
             _running.Remove(attempt);
+            _messages.AddRange(attempt.Compensations);
             attempt.Ended.SetResult();
             _outcomes.Add(outcome);
         }

@@ -5,6 +5,7 @@ using Ccr.Protocol;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
+using Ccr.Runtime.Messaging.Jobs;
 
 namespace Ccr.Messaging;
 
@@ -13,8 +14,8 @@ namespace Ccr.Messaging;
 /// in all replicas.
 /// </summary>
 internal sealed class MessagingHealth(
-    OutboxRelay? outbox, OtherOutbox[] others, InboxKeeper? inbox, RunningConsumers consumers, TimeProvider time)
-    : IHealthSource
+    OutboxRelay? outbox, JobQueue? jobs, OtherOutbox[] others, InboxKeeper? inbox, RunningConsumers consumers,
+    TimeProvider time) : IHealthSource
 {
     private const int CacheMsMin = 200, CacheMsMax = 10_000;
 
@@ -98,23 +99,32 @@ internal sealed class MessagingHealth(
         {
             if (await outbox!.Origin.ExistsAsync(connection, cancel).ConfigureAwait(false))
             {
-                List<OutboxGroup> groups = await outbox.Table.GroupsAsync(connection, cancel).ConfigureAwait(false);
-                HashSet<string> held = await outbox.Origin
-                    .HeldAsync(connection, groups.Select(one => one.Origin), cancel).ConfigureAwait(false);
-                return await outbox.Table.CountAsync(connection, groups, held.Contains, cancel).ConfigureAwait(false);
+                OutboxCounts counts = await CountAsync(connection, outbox.Table, cancel).ConfigureAwait(false);
+                return await jobs!.ExistsAsync(connection, cancel).ConfigureAwait(false)
+                    ? counts.Add(await CountAsync(connection, jobs.Table, cancel).ConfigureAwait(false))
+                    : counts;
             }
         }
         catch (DbException e) when (MessageSql.IsMissingTable(e))
         {
             outbox!.Origin.Forget();
+            jobs!.Forget();
             throw;
         }
 
-        return new OutboxCounts(0, 0, 0, 0, 0);
+        return OutboxCounts.None;
+    }
+
+    private async Task<OutboxCounts> CountAsync(DbConnection connection, OutboxTable table, CancellationToken cancel)
+    {
+        List<OutboxGroup> groups = await table.GroupsAsync(connection, cancel).ConfigureAwait(false);
+        HashSet<string> held =
+            await outbox!.Origin.HeldAsync(connection, groups.Select(one => one.Origin), cancel).ConfigureAwait(false);
+        return await table.CountAsync(connection, groups, held.Contains, cancel).ConfigureAwait(false);
     }
 
     private async Task ReportAsync(HealthFindings findings, MessageDatabase database) => OutboxHealth.Report(
         findings, database.Name, database.Statements,
         await database.UseDetachedAsync(connection => CountAsync(connection, default), default).ConfigureAwait(false),
-        outbox!.WhyWaiting);
+        outbox!.WhyWaiting ?? jobs!.WhyWaiting);
 }

@@ -1,5 +1,6 @@
 using Ccr.Client;
 using Ccr.Protocol;
+using Ccr.Runtime.Messaging.Jobs;
 
 namespace Ccr.Messaging;
 
@@ -28,8 +29,12 @@ internal sealed class MessagingParts : IAsyncDisposable
             MessageDatabase[] others = [.. setup.Recovery.Databases.Keys.Select(DatabaseOf).Where(one => one != own)];
             Outbox = new OutboxRelay(
                 own, LogPlace.NameOf(LogPlace.ApplicationOf(setup)),
-                new Delivery(() => outbox.Sender(setup.Container), _time), new OutboxActions(setup, others),
-                new UnfinishedTransactions(others, parts), setup.Logger);
+                new Delivery(() => outbox.Sender!(setup.Container), _time), new OutboxActions(setup, others),
+                new UnfinishedTransactions(others, parts), setup.Logger)
+            {
+                Sends = outbox.Sender is not null,
+            };
+            Jobs = new JobQueue(setup, Outbox, others, parts);
             otherOutboxes = [.. others.Where(one => one.Kind.Messages is not null)
                 .Select(one => new OtherOutbox(one, Outbox.Table.Application))];
         }
@@ -39,9 +44,11 @@ internal sealed class MessagingParts : IAsyncDisposable
             Inbox = new InboxKeeper(DatabaseOf(inbox.Database), inbox.Retention, setup.Logger);
         }
 
-        parts.Health.Messages = Health = new MessagingHealth(Outbox, otherOutboxes, Inbox, parts.Consumers, _time);
+        parts.Health.Messages = Health =
+            new MessagingHealth(Outbox, Jobs, otherOutboxes, Inbox, parts.Consumers, _time);
         _running = Task.WhenAll(
             Task.Run(() => Outbox?.RunAsync(_closing.Token, _stopping.Token) ?? Task.CompletedTask),
+            Task.Run(() => Jobs?.RunAsync(_closing.Token, _stopping.Token) ?? Task.CompletedTask),
             Task.Run(() => Inbox?.RunAsync(_closing.Token) ?? Task.CompletedTask));
 
         MessageDatabase DatabaseOf(string name) => _databases.GetValueOrDefault(name = setup.Databases[name].Name)
@@ -49,6 +56,8 @@ internal sealed class MessagingParts : IAsyncDisposable
     }
 
     public OutboxRelay? Outbox { get; }
+
+    public JobQueue? Jobs { get; }
 
     public InboxKeeper? Inbox { get; }
 
@@ -64,6 +73,16 @@ internal sealed class MessagingParts : IAsyncDisposable
         if (setup is { Code.Outbox.NeedsContainer: true, Container: null })
         {
             throw CcrSetup.Wrong("Without a host there is no container: give AddOutbox the sender itself.");
+        }
+
+        if (setup is { Code.Routes.NeedsContainer: true, Container: null })
+        {
+            throw CcrSetup.Wrong("Without a host there is no container: give AddHandler a function.");
+        }
+
+        if (setup.Code is { Routes.Local.Count: > 0, Outbox: null })
+        {
+            throw CcrSetup.Wrong("Local messages are rows of the outbox: also call AddOutbox with a database's name.");
         }
 
         void Require(string call, string? name)

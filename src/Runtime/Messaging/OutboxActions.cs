@@ -17,8 +17,12 @@ internal sealed class OutboxActions(CcrSetup setup, MessageDatabase[] others)
 
     private string[] Databases => _hasAdded ? [OutboxAction.AddedDatabases, .. _databases] : _databases;
 
-    public static OutboxAction Of(BranchContext branch) =>
-        new(branch.Action, branch.Manager, [OutboxAction.InLog]) { IsJoined = true };
+    public OutboxAction Of(TransactionContext context) => context switch
+    {
+        TransactionContext.Root root => Of(root.Action),
+        TransactionContext.Subordinate { Branch: var branch } =>
+            new(branch.Action, branch.Manager, [OutboxAction.InLog]) { IsJoined = true },
+    };
 
     public OutboxAction Of(AtomicAction root)
     {

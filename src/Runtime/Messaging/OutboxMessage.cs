@@ -2,8 +2,8 @@ using System.Collections.ObjectModel;
 
 namespace Ccr.Messaging;
 
-/// <summary>A message for a broker.</summary>
-/// <param name="Destination">Where the message goes, such as a queue's name. Only the sender interprets it.</param>
+/// <summary>A message for a broker, or for a handler of this application.</summary>
+/// <param name="Destination">Where the message goes, such as a queue's name, or that of a handler.</param>
 /// <param name="Body">The message's content.</param>
 public sealed record OutboxMessage(string Destination, ReadOnlyMemory<byte> Body)
 {
@@ -24,6 +24,11 @@ public sealed record OutboxMessage(string Destination, ReadOnlyMemory<byte> Body
     /// </summary>
     public IReadOnlyDictionary<string, string> Headers { get; init; } = ReadOnlyDictionary<string, string>.Empty;
 
+    /// <summary>
+    /// The earliest time of delivery, by the database's clock. Until then the message does not block its key.
+    /// </summary>
+    public DateTimeOffset? NotBefore { get; init; }
+
     /// <summary>The exchange or topic that gets the message. If null, the sender's default is used.</summary>
     public string? Exchange { get; init; }
 
@@ -43,4 +48,17 @@ public sealed record OutboxMessage(string Destination, ReadOnlyMemory<byte> Body
     /// How long after receiving the message the broker may drop it. The time in the outbox does not count.
     /// </summary>
     public TimeSpan? TimeToLive { get; init; }
+}
+
+/// <summary>Handles the messages of a local destination. Each attempt has a new service scope.</summary>
+public interface IMessageHandler
+{
+    /// <summary>
+    /// Handles a message in a Ccr transaction. The transaction commits when this method returns, and is rolled back
+    /// when it throws. An <see cref="IOException"/> or a failed connection means that a provider is down, and does not
+    /// count against the message.
+    /// </summary>
+    /// <param name="message">A message that has not taken effect yet. Its ID is the same in every attempt.</param>
+    /// <param name="cancellationToken">Cancelled when the transaction can no longer commit.</param>
+    Task HandleAsync(OutboxMessage message, CancellationToken cancellationToken);
 }

@@ -55,6 +55,9 @@ internal sealed class OutboxRelay
 
     public OutboxOrigin Origin { get; }
 
+    /// <summary>False in a program without a broker. The relay then only keeps the origin and its heartbeat.</summary>
+    public bool Sends { get; init; } = true;
+
     /// <summary>The number of the lock that stands for all keys of the application.</summary>
     public int AllKeys { get; }
 
@@ -324,7 +327,7 @@ internal sealed class OutboxRelay
         }
 
         (long last, _serverTimeMs) = await Table.PollAsync(connection, stop).ConfigureAwait(false);
-        if (_isEmpty = last == 0)
+        if (_isEmpty = last == 0 || !Sends)
         {
             return null;
         }

@@ -88,7 +88,8 @@ internal sealed class SenderCalls(Func<IMessageSender> createSender, TimeProvide
     private static bool MayBeCausedByMessage(Exception e, CancellationToken stop) =>
         e is not TimeoutException && !stop.IsCancellationRequested;
 
-    private static bool IsOutage(Exception? error) => error switch
+    /// <summary>True for the errors of a server that is down or overloaded.</summary>
+    internal static bool IsOutage(Exception? error) => error switch
     {
         null => false,
         IOException or SocketException or TimeoutException or OperationCanceledException => true,

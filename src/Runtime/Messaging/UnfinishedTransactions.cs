@@ -25,8 +25,11 @@ internal sealed class UnfinishedTransactions(MessageDatabase[] others, RunningPa
     private readonly BoundedCheck _scan = new("A database does not answer", parts.Time);
     private readonly BoundedCheck _logs = new("A manager does not answer", parts.Time);
 
+    /// <summary>If true, a transaction with heuristic damage counts as unfinished.</summary>
+    public bool WaitsAfterDamage { get; init; }
+
     /// <summary>Returns a reason for each <see cref="OutboxRow.Action"/> that is not proven to be finished.</summary>
-    public async Task<Dictionary<string, string>> FindAsync(List<OutboxRow> rows, CancellationToken stop)
+    public async Task<Dictionary<string, string>> FindAsync(IEnumerable<OutboxRow> rows, CancellationToken stop)
     {
         Dictionary<string, string> reasons = [];
         Dictionary<string, OutboxAction> left = [];
@@ -51,10 +54,13 @@ internal sealed class UnfinishedTransactions(MessageDatabase[] others, RunningPa
         ILookup<AtomicActionId, CompletionKind> ended = await AskCallersAsync(left.Values, stop).ConfigureAwait(false);
         Hold(one => !one.IsJoined || ended.Contains(one.Id) ? null
             : $"The caller {one.Id.Owner} has not confirmed that {one.Id} has committed in all databases");
+        Hold(one => WaitsAfterDamage && ended[one.Id].Contains(CompletionKind.Damaged)
+            ? WriterLogs.Damaged(one)
+            : null);
         Pass(one => one.IsJoined && !ended[one.Id].Contains(CompletionKind.Unreported));
         if (left.Count > 0)
         {
-            WriterLogs logs = new(parts, IsScanned);
+            WriterLogs logs = new(parts, IsScanned, WaitsAfterDamage);
             Hold(await _logs.RunAsync(() => logs.CheckAsync([.. left.Values], stop), stop).ConfigureAwait(false));
         }
 

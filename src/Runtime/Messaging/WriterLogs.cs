@@ -14,9 +14,13 @@ namespace Ccr.Messaging;
 /// </summary>
 /// <param name="parts">Provides the managers.</param>
 /// <param name="isScanned">True if the caller scans all of a transaction's databases itself.</param>
-internal sealed class WriterLogs(RunningParts parts, Func<OutboxAction, bool> isScanned)
+/// <param name="waitsAfterDamage">If true, a transaction with heuristic damage counts as unfinished.</param>
+internal sealed class WriterLogs(RunningParts parts, Func<OutboxAction, bool> isScanned, bool waitsAfterDamage)
 {
     private const int ListedActionsMax = 2_000;
+
+    public static string Damaged(OutboxAction action) =>
+        $"{action.Id} has heuristic damage, so its compensation waits for an operator";
 
     public async Task<WhyUnfinished> CheckAsync(OutboxAction[] actions, CancellationToken stop)
     {
@@ -110,9 +114,12 @@ internal sealed class WriterLogs(RunningParts parts, Func<OutboxAction, bool> is
                 .Select(one => one.Action),
             .. prepared?.Items.Select(one => one.Action) ?? [],
         ];
+        HashSet<AtomicActionId> damaged =
+            [.. listed.Items.Where(one => one.State == WirePhrases.DamagedState).Select(one => one.Action)];
         IReadOnlyList<string> unread =
             prepared is { More: false } ? prepared.Unanswered ?? prepared.Notes : ["all its databases"];
         return action => open.Contains(action.Id) ? $"{action.Id} has not finished at {session.Identity.Node}"
+            : waitsAfterDamage && damaged.Contains(action.Id) ? Damaged(action)
             : unread.Count == 0 || isScanned(action) ? null
             : $"{session.Identity.Node} cannot look for branches of {action.Id} in {string.Join(", ", unread)}";
     }

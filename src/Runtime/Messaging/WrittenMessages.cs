@@ -1,3 +1,4 @@
+using Ccr.Databases.Messages;
 using Ccr.Resources.Databases;
 
 namespace Ccr.Messaging;
@@ -8,12 +9,12 @@ namespace Ccr.Messaging;
 internal sealed class WrittenMessages(string action, TimeProvider time)
 {
     private const int ReservedMs = MessageSql.ReservedSeconds * 1_000;
-    private const int KeptBytesMax = 16 * 1024, BytesOfRow = 512;
+    private const int KeptBytesMax = 16 * 1024, BytesOfRow = 512, JobBytesMax = 256 * 1024;
 
     private readonly long _began = time.GetTimestamp();
     private List<OutboxRow>? _kept = [];
     private HashSet<long>? _keys;
-    private long _bytes;
+    private long _bytes, _jobBytes;
     private int _statements;
 
     public SemaphoreSlim OneAtATime { get; } = new(1);
@@ -21,6 +22,11 @@ internal sealed class WrittenMessages(string action, TimeProvider time)
     public string Action { get; private set; } = action;
 
     public List<long> Numbers { get; } = [];
+
+    /// <summary>The rows of the job queue. Only the first ones keep their bodies.</summary>
+    public List<JobRow> Jobs { get; } = [];
+
+    public bool IsEmpty => Numbers.Count + Jobs.Count == 0;
 
     public long? First => Numbers is [long first, ..] ? first : null;
 
@@ -63,6 +69,7 @@ internal sealed class WrittenMessages(string action, TimeProvider time)
         }
 
         (Action, _kept) = (description, null);
+        Jobs.ForEach(row => row.Action = description);
         return true;
     }
 
@@ -74,6 +81,13 @@ internal sealed class WrittenMessages(string action, TimeProvider time)
     {
         _kept = First is null || count == _statements ? _kept : null;
         _statements = count + 1;
+    }
+
+    public void Add(JobRow row)
+    {
+        _jobBytes += BytesOfRow + row.Headers.Length + row.Body!.Length;
+        row.Body = _jobBytes <= JobBytesMax ? row.Body : null;
+        Jobs.Add(row);
     }
 
     /// <summary>

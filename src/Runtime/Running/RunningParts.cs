@@ -55,8 +55,8 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
     /// <summary>Null where the program serves nobody, and after the service has ended.</summary>
     public IAsyncDisposable? Service => _service;
 
-    /// <summary>True while the service can run the application's handlers. No other part has stopped then.</summary>
-    public bool IsServing => _service is not null;
+    /// <summary>True while the application's handlers can run. No other part has stopped then.</summary>
+    public bool IsServing => _service is not null || Messages is { Jobs.IsRunning: true };
 
     /// <summary>It is created by the first reader, so that other programs do not load it.</summary>
     public SnapshotReads Snapshots
@@ -145,11 +145,18 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
         }
     }
 
+    public void StartHandlers(CcrRuntime runtime) => Messages?.Jobs?.Start(runtime, lifetime);
+
     public async Task StopAsync(CancellationToken hurry)
     {
         setup.Network?.IsUnavailable = static () => true;
         try
         {
+            if (Messages?.Jobs is { } jobs)
+            {
+                await jobs.StopHandlersAsync(hurry).ConfigureAwait(false);
+            }
+
             await EndServiceAsync().ConfigureAwait(false);
         }
         finally
@@ -159,6 +166,7 @@ internal sealed class RunningParts(CcrSetup setup, IHostApplicationLifetime? lif
     }
 
     private async Task<bool> HasWorkAsync() => IsCommitting || Messages is { Outbox.HasOwnWork: true }
+        || Messages is { Jobs.HasOwnWork: true }
         || (Manager is not null && await Manager.HasWorkAsync().ConfigureAwait(false));
 
     private async Task StopPartsAsync(CancellationToken hurry)

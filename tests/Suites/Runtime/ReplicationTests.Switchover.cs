@@ -55,7 +55,7 @@ public sealed partial class ReplicationTests
                 await InsertAsync(await ccr.OpenAsync(one.Name, cancel), row);
             }
 
-            await ccr.Outbox.SendAsync(new Messaging.OutboxMessage("sales", default) { Id = $"{row}" }, cancel);
+            await ccr.Outbox.SendAsync(new Ccr.Messaging.OutboxMessage("sales", default) { Id = $"{row}" }, cancel);
             await beforeCommit();
         });
 

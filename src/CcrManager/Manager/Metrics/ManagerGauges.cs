@@ -86,6 +86,9 @@ internal static class ManagerGauges
         Gauge(ReadingNames.OutboxDeadLetters, "ccr.outbox.dead_letters", Messages, "Dead letters.", Database);
         Gauge(ReadingNames.OutboxHeld, "ccr.outbox.held", Messages, "Messages of another copy.", Database);
         Gauge(ReadingNames.OutboxBlocked, "ccr.outbox.blocked", Messages, "Behind a dead or held message.", Database);
+        Gauge(
+            ReadingNames.CompensationsOverdue, "ccr.outbox.compensations_overdue", Messages,
+            "Compensations older than two minutes.", Database);
     }
 
     private static void PublishConsumers()

@@ -76,9 +76,12 @@ function outbox(state) {
       subject, number(value),
       value === 0 ? '–' : marked('outbox-backlog', age(reading(state, 'outboxBacklogAgeMs', subject))),
       marked('dead-letters', of('outboxDeadLetters')), marked('messages-held', of('outboxHeld')), of('outboxBlocked'),
+      marked('compensation-overdue', of('compensationsOverdue')),
     ];
   });
-  const columns = ['Database', 'Backlog', 'Oldest', 'Dead letters', 'Held', 'Blocked by their keys'];
+  const columns = [
+    'Database', 'Backlog', 'Oldest', 'Dead letters', 'Held', 'Blocked by their keys', 'Overdue compensations',
+  ];
   return rows.length > 0 && card('Outbox', '', table('Table of outboxes', columns, rows));
 }
 

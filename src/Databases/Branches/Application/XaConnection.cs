@@ -120,11 +120,7 @@ public class XaConnection : DbConnection, IStatementOwner
     internal Transaction? Scope { get; set; }
 
     /// <summary>Returns a statement to run before the branch prepares or decides for others, or null.</summary>
-    internal Func<string?>? FinalStatement
-    {
-        get => (_first ?? this)._finalStatement;
-        set => (_first ?? this)._finalStatement = value;
-    }
+    internal Func<string?>? FinalStatement => (_first ?? this)._finalStatement;
 
     /// <summary>
     /// Cleans a pooler's session before the branch is rolled back. If it is set, <see cref="FinalStatement"/> also runs
@@ -140,6 +136,13 @@ public class XaConnection : DbConnection, IStatementOwner
 
     /// <summary>A guarded connection of the driver's class on the same session; null if the driver has none.</summary>
     private DbConnection? Lent => _lent ??= LentConnection.CopyOf(this, Scope);
+
+    /// <summary>Appends a source of statements to <see cref="FinalStatement"/>.</summary>
+    internal void AddFinalStatement(Func<string?> next) => (_first ?? this)._finalStatement =
+        FinalStatement is not { } earlier ? next
+        : () => (earlier(), next()) is var (first, second) && first is not null && second is not null
+            ? $"{first}; {second}"
+            : first ?? second;
 
     /// <inheritdoc/>
     public override void ChangeDatabase(string databaseName) => throw new InvalidOperationException(

@@ -36,10 +36,15 @@ internal abstract class MessageSql
 
     public string Servers => $"{Prefix}outbox_servers";
 
-    /// <summary>The outbox in a statement that names rows by their numbers, and must lock no others.</summary>
-    public virtual string OutboxByNumber => Outbox;
+    /// <summary>The table of local, delayed and compensating messages (ADR 0050).</summary>
+    public string Jobs => $"{Prefix}outbox_jobs";
+
+    /// <summary>The table whose rows prove the outcome of a compensated call.</summary>
+    public string Calls => $"{Prefix}outbox_calls";
 
     public abstract MessageTables OutboxTables { get; }
+
+    public abstract MessageTables JobTables { get; }
 
     public abstract MessageTables InboxTables { get; }
 
@@ -70,7 +75,30 @@ internal abstract class MessageSql
     /// <summary>Deletes up to @limit expired rows of the inbox, and returns their number.</summary>
     public abstract string DeleteExpired { get; }
 
+    /// <summary>
+    /// Precedes the INSERT of the marker of the call @id. The statement then fails with a lock timeout instead of
+    /// waiting for an open transaction.
+    /// </summary>
+    public abstract string BeforeMarker { get; }
+
+    /// <summary>Follows an INSERT, and returns the number of its row.</summary>
+    public abstract string ReturningNumber { get; }
+
     public abstract string InSeconds(string seconds);
+
+    /// <summary>An expression for the time that is so many milliseconds after the start of 1970.</summary>
+    public abstract string TimeOf(string milliseconds);
+
+    /// <summary>The prefix of table names for a session of the program, which may have run USE.</summary>
+    public virtual string PrefixIn(string database) => Prefix;
+
+    /// <summary>A table in a statement that names rows by their numbers, and must lock no others.</summary>
+    public virtual string ByNumber(string table) => table;
+
+    /// <summary>Returns the SQL that locks a key until the commit, with a semicolon.</summary>
+    /// <param name="database">The database of the connection string.</param>
+    /// <param name="keys">The number of different keys in the transaction so far.</param>
+    public abstract string LockKey(string database, int keys);
 
     /// <summary>The value of retry_at for a row that is due in so many seconds.</summary>
     public string DueIn(int seconds, bool hasOptions) =>
@@ -106,13 +134,11 @@ internal abstract class MessageSql
     /// </param>
     public abstract string AddMessage(string database, MessageShape message);
 
-    /// <summary><see cref="OutboxByNumber"/> for a session of the program, which may have run USE.</summary>
-    public virtual string OutboxByNumberIn(string database) => OutboxByNumber;
-
     /// <summary>Returns the SQL that selects the key hashes that have a row in this range of numbers.</summary>
     public abstract string KeysBetween(IEnumerable<long> hashes, long first, long last);
 
-    public abstract string DeleteMessages(string where);
+    /// <summary>Returns the SQL that deletes rows by their numbers.</summary>
+    public virtual string Delete(string table, string where) => $"DELETE FROM {table} WHERE {where}";
 
     /// <summary>Adds a row to the inbox, or returns false. It waits for a concurrent duplicate.</summary>
     public abstract Task<bool> TryAddToInboxAsync(

@@ -4,9 +4,9 @@ using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
 
-/// <summary>Creates and checks the tables of the outbox, or those of the inbox.</summary>
+/// <summary>Creates and checks the tables of the outbox, the job queue or the inbox.</summary>
 /// <param name="sql">The database's statements.</param>
-/// <param name="name">"outbox" or "inbox": the name of the row that has their version.</param>
+/// <param name="name">"outbox", "job queue" or "inbox": the name of the row that has their version.</param>
 /// <param name="definitions">Creates the tables that are missing.</param>
 /// <param name="own">Each table without its prefix, and one of its columns.</param>
 internal sealed class MessageTables(

@@ -31,6 +31,21 @@ internal sealed class MySqlMessages : MessageSql
         ENGINE = InnoDB CHARACTER SET ascii COLLATE ascii_bin
         """;
 
+    private const string JobDefinitions = Versions + """
+        CREATE TABLE IF NOT EXISTS ccr_outbox_jobs (
+            application varchar(64) NOT NULL, seq bigint AUTO_INCREMENT PRIMARY KEY, id varbinary(200) NOT NULL,
+            destination varbinary(200) NOT NULL, message_key varbinary(200), key_hash bigint,
+            headers mediumblob NOT NULL, body mediumblob NOT NULL, action blob NOT NULL, origin varchar(64) NOT NULL,
+            lane varbinary(210) NOT NULL, target varbinary(210) NOT NULL, due_ms bigint NOT NULL,
+            compensates boolean NOT NULL, created_at datetime(3) NOT NULL, retry_at datetime(3),
+            blocked boolean NOT NULL DEFAULT false, claims int NOT NULL DEFAULT 0, attempts int NOT NULL DEFAULT 0,
+            dead boolean NOT NULL DEFAULT false, error blob,
+            KEY (application, lane, retry_at), KEY (created_at), KEY (key_hash, due_ms, seq))
+        ENGINE = InnoDB CHARACTER SET ascii COLLATE ascii_bin;
+        CREATE TABLE IF NOT EXISTS ccr_outbox_calls (id varbinary(200), step int, PRIMARY KEY (id, step))
+        ENGINE = InnoDB
+        """;
+
     private const string InboxDefinitions = Versions + """
         CREATE TABLE IF NOT EXISTS ccr_inbox (
             consumer varbinary(200), id varbinary(200), expires_at datetime(3) NOT NULL,
@@ -43,7 +58,7 @@ internal sealed class MySqlMessages : MessageSql
             'rpl_semi_sync_master_wait_point', 'rpl_semi_sync_source_wait_point')
         """;
 
-    private const int LockWaitTimeout = 1205, StatementTimeout = 1969, CommandTimeout = -1;
+    private const int LockWaitTimeout = 1205, LockNoWait = 3572, StatementTimeout = 1969, CommandTimeout = -1;
 
     /// <summary>
     /// The row that locks a key. Keys share about a million rows, so their table is bounded without any deletion.
@@ -52,10 +67,11 @@ internal sealed class MySqlMessages : MessageSql
 
     public override string Prefix => "ccr_";
 
-    public override string OutboxByNumber => "ccr_outbox FORCE INDEX (PRIMARY)";
-
     public override MessageTables OutboxTables => new(
         this, "outbox", OutboxDefinitions, ("outbox", "attempts"), ("outbox_keys", "uses"), ("outbox_servers", "beat"));
+
+    public override MessageTables JobTables =>
+        new(this, "job queue", JobDefinitions, ("outbox_jobs", "attempts"), ("outbox_calls", "step"));
 
     public override MessageTables InboxTables => new(this, "inbox", InboxDefinitions, ("inbox", "id"));
 
@@ -82,6 +98,19 @@ internal sealed class MySqlMessages : MessageSql
     public override string DeleteExpired =>
         $"DELETE FROM ccr_inbox WHERE expires_at < {Now} ORDER BY expires_at LIMIT @limit; SELECT ROW_COUNT()";
 
+    public override string BeforeMarker =>
+        "SELECT step FROM ccr_outbox_calls WHERE id = @id AND step = 0 FOR UPDATE NOWAIT";
+
+    public override string ReturningNumber => "; SELECT LAST_INSERT_ID()";
+
+    public override string TimeOf(string milliseconds) =>
+        $"CAST('1970-01-01' AS DATETIME(3)) + INTERVAL {milliseconds} * 1000 MICROSECOND";
+
+    public override string PrefixIn(string database) =>
+        $"`{database.Replace("`", "``", StringComparison.Ordinal)}`.ccr_";
+
+    public override string ByNumber(string table) => $"{table} FORCE INDEX (PRIMARY)";
+
     public override string InSeconds(string seconds) => $"{Now} + INTERVAL {seconds} SECOND";
 
     public override string AgeMs(string time) => $"TIMESTAMPDIFF(MICROSECOND, {time}, {Now}) DIV 1000";
@@ -97,26 +126,26 @@ internal sealed class MySqlMessages : MessageSql
     public override string Create(string definitions, bool hasSchema) => definitions;
 
     /// <summary>The key's row has to change: XA PREPARE can release the locks of rows that have not.</summary>
-    public override string AddMessage(string database, MessageShape message) =>
-        (!message.HasKey ? ""
-            : $"INSERT INTO {In(database)}outbox_keys VALUES ({Bucket}, 1) ON DUPLICATE KEY UPDATE uses = uses + 1; ")
-        + $"INSERT INTO {In(database)}outbox {NewMessage(message)}; SELECT LAST_INSERT_ID()";
+    public override string LockKey(string database, int keys) =>
+        $"INSERT INTO {PrefixIn(database)}outbox_keys VALUES ({Bucket}, 1) ON DUPLICATE KEY UPDATE uses = uses + 1; ";
 
-    public override string OutboxByNumberIn(string database) => $"{In(database)}outbox FORCE INDEX (PRIMARY)";
+    public override string AddMessage(string database, MessageShape message) =>
+        (message.HasKey ? LockKey(database, message.Keys) : "")
+        + $"INSERT INTO {PrefixIn(database)}outbox {NewMessage(message)}{ReturningNumber}";
 
     public override string KeysBetween(IEnumerable<long> hashes, long first, long last) => string.Join(
         " UNION ALL ",
         hashes.Select(hash => $"(SELECT key_hash FROM ccr_outbox FORCE INDEX (outbox_key) WHERE key_hash = {hash} "
             + $"AND seq BETWEEN {first} AND {last} LIMIT 1)"));
 
-    public override string DeleteMessages(string where) => $"DELETE ccr_outbox FROM {OutboxByNumber} WHERE {where}";
+    public override string Delete(string table, string where) => $"DELETE {table} FROM {ByNumber(table)} WHERE {where}";
 
     public override async Task<bool> TryAddToInboxAsync(
         DbConnection connection, string database, Parameter[] parameters, CancellationToken cancel)
     {
         bool isNew = await NumbersAsync(
             connection,
-            $"INSERT IGNORE INTO {In(database)}inbox VALUES (@consumer, @id, {InSeconds("@seconds")}); "
+            $"INSERT IGNORE INTO {PrefixIn(database)}inbox VALUES (@consumer, @id, {InSeconds("@seconds")}); "
             + "SELECT ROW_COUNT()", parameters, cancel).ConfigureAwait(false) is [1];
         await (isNew ? Task.CompletedTask : AwaitWritersAsync(connection, cancel)).ConfigureAwait(false);
         return isNew;
@@ -135,9 +164,12 @@ internal sealed class MySqlMessages : MessageSql
 
     public static bool IsOfMessages(WrittenTable table) =>
         table.Name.EndsWith(".`ccr_outbox`", StringComparison.Ordinal)
+        || table.Name.EndsWith(".`ccr_outbox_jobs`", StringComparison.Ordinal)
+        || table.Name.EndsWith(".`ccr_outbox_calls`", StringComparison.Ordinal)
         || table.Name.EndsWith(".`ccr_inbox`", StringComparison.Ordinal);
 
-    public override bool IsLockTimeout(DbException error) => DriverTraits.NumberOf(error) == LockWaitTimeout;
+    public override bool IsLockTimeout(DbException error) =>
+        DriverTraits.NumberOf(error) is LockWaitTimeout or LockNoWait;
 
     public override bool IsTimeout(DbException error) =>
         DriverTraits.NumberOf(error) is LockWaitTimeout or StatementTimeout or CommandTimeout;
@@ -149,6 +181,4 @@ internal sealed class MySqlMessages : MessageSql
             $"SET SESSION innodb_lock_wait_timeout = {LockTimeoutSeconds}, wait_timeout = {IdleTimeoutSeconds}; "
             + "SET SESSION sql_safe_updates = 0"
             + (tag is null ? "" : $"; {MySqlDialect.Tagging(tag)}"), cancel);
-
-    private static string In(string database) => $"`{database.Replace("`", "``", StringComparison.Ordinal)}`.ccr_";
 }

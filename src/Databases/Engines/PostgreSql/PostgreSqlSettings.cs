@@ -84,7 +84,7 @@ internal sealed partial class PostgreSqlSettings : SettingsSql
 
     /// <inheritdoc/>
     public override bool IsOfOutbox(SqlScript sql) =>
-        sql.Text.Contains("INSERT INTO ccr.outbox ", StringComparison.Ordinal);
+        sql.Text.Contains("INSERT INTO ccr.outbox", StringComparison.Ordinal);
 
     /// <inheritdoc/>
     public override bool AffectsResults(string name) => IsCustom(name) || !(name == "application_name"

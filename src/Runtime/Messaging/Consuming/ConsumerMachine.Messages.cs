@@ -36,6 +36,28 @@ internal sealed partial class ConsumerMachine
     /// <summary>A message whose parking an alarm has blocked takes no worker.</summary>
     private int Working => _busy.Count + (_alarm is null ? _parking.Count : 0);
 
+    /// <summary>Counts a failure that is no outage, and returns the pause before the next attempt.</summary>
+    public static int Count(MessageTally tally, AttemptResult result, int attemptsMax)
+    {
+        if (result.End == AttemptEnd.Conflict && (tally.Conflicts += result.Runs) <= ConflictsMax)
+        {
+            return Math.Min(tally.Conflicts * ConflictPauseMs, ConflictPauseMsMax);
+        }
+
+        if (result.End == AttemptEnd.Interrupted && ++tally.Interruptions <= InterruptionsMax)
+        {
+            return PauseMs(tally.Interruptions - 1, InterruptionPauseMs);
+        }
+
+        if (++tally.Attempts >= attemptsMax)
+        {
+            tally.Verdict = ParkReason.Failures;
+            return 0;
+        }
+
+        return PauseMs(tally.Attempts - 1);
+    }
+
     public void Delivered(HeldMessage message)
     {
         if (!TakesDeliveries)
@@ -174,28 +196,14 @@ internal sealed partial class ConsumerMachine
             return 0; // the stop may have caused the failure
         }
 
-        if (result.End == AttemptEnd.Conflict && (tally.Conflicts += result.Runs) <= ConflictsMax)
-        {
-            return Math.Min(tally.Conflicts * ConflictPauseMs, ConflictPauseMsMax);
-        }
-
-        if (result.End == AttemptEnd.Interrupted && ++tally.Interruptions <= InterruptionsMax)
-        {
-            return PauseMs(tally.Interruptions - 1, InterruptionPauseMs);
-        }
-
-        if (++tally.Attempts >= attemptsMax)
-        {
-            tally.Verdict = ParkReason.Failures;
-            return 0;
-        }
-
-        if (tally.Attempts == 1)
+        bool isFirst = tally.Attempts == 0;
+        int pauseMs = Count(tally, result, attemptsMax);
+        if (isFirst && tally is { Attempts: 1, Verdict: null })
         {
             Steps.Enqueue(new(StepKind.ReportFailure, message));
         }
 
-        return PauseMs(tally.Attempts - 1);
+        return pauseMs;
     }
 
     /// <summary>

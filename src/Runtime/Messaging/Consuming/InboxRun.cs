@@ -45,10 +45,20 @@ internal sealed class InboxRun
     /// <param name="handle">Is not called for a duplicate.</param>
     /// <param name="entered">Is called before the handler.</param>
     /// <param name="abort">Rolls the attempt back.</param>
-    public async Task<AttemptResult> RunAsync(
-        string id, Func<CancellationToken, Task> handle, Action? entered, CancellationToken abort)
+    public Task<AttemptResult> RunAsync(
+        string id, Func<CancellationToken, Task> handle, Action? entered, CancellationToken abort) =>
+        RunAdmittedAsync(cancel => TryAddAsync(id, cancel), handle, entered, abort);
+
+    /// <summary>Adds a message to the inbox, in the current transaction. Returns false for a duplicate.</summary>
+    public ValueTask<bool> TryAddAsync(string id, CancellationToken cancel) =>
+        _inbox.TryAddAsync(_consumer, Storable(id), cancel);
+
+    /// <summary>Like <see cref="RunAsync"/>, where the transaction's first step is more than the inbox.</summary>
+    public async Task<AttemptResult> RunAdmittedAsync(
+        Func<CancellationToken, ValueTask<bool>> admit, Func<CancellationToken, Task> handle, Action? entered,
+        CancellationToken abort)
     {
-        Attempt attempt = new(this, Storable(id), handle, entered);
+        Attempt attempt = new(this, admit, handle, entered);
         WorkNeeds needs = new();
         AttemptResult result = await attempt.RunAsync(needs, abort).ConfigureAwait(false);
 
@@ -94,7 +104,9 @@ internal sealed class InboxRun
             : $"sha256:{Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(id)))}";
 
     /// <summary>One call of RunAsync, which is abandoned if it outlives its transaction.</summary>
-    private sealed class Attempt(InboxRun owner, string id, Func<CancellationToken, Task> handle, Action? entered)
+    private sealed class Attempt(
+        InboxRun owner, Func<CancellationToken, ValueTask<bool>> admit, Func<CancellationToken, Task> handle,
+        Action? entered)
     {
         private readonly Lock _lock = new();
         private readonly TaskCompletionSource<Exception> _hung =
@@ -156,7 +168,7 @@ internal sealed class InboxRun
         {
             (HasBegun, _hasReturned) = (false, false);
             _runs++;
-            if (!await owner._inbox.TryAddAsync(owner._consumer, id, cancel).ConfigureAwait(false))
+            if (!await admit(cancel).ConfigureAwait(false))
             {
                 return;
             }

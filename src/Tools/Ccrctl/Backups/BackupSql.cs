@@ -9,6 +9,7 @@ namespace Ccr.Ccrctl.Backups;
 internal static class BackupSql
 {
     public const string Slots = "ccr.slots", Decisions = "ccr.decisions", Outbox = "ccr.outbox";
+    public const string Jobs = "ccr.outbox_jobs";
 
     private const string Identity = """
         SELECT datname::text, system_identifier::text,

@@ -93,9 +93,17 @@ internal sealed class RestoredSet(StoreRequest request, BackupManifest manifest)
             return 0;
         }
 
-        string change = isProduction ? $"UPDATE {BackupSql.Outbox} SET action = ''" : $"DELETE FROM {BackupSql.Outbox}";
-        int count = await database.WriteAsync(connection => Sql.ExecuteAsync(connection, change, cancel), cancel);
-        foreach (StoredOutbox outbox in isProduction ? await StoredOutbox.ReadAllAsync(database, null, cancel) : [])
+        List<StoredOutbox> outboxes = await StoredOutbox.ReadAllAsync(database, null, cancel);
+        string[] tables =
+            outboxes.Exists(one => one.HasJobs) ? [BackupSql.Outbox, BackupSql.Jobs] : [BackupSql.Outbox];
+        int count = 0;
+        foreach (string table in tables)
+        {
+            string change = isProduction ? $"UPDATE {table} SET action = ''" : $"DELETE FROM {table}";
+            count += await database.WriteAsync(connection => Sql.ExecuteAsync(connection, change, cancel), cancel);
+        }
+
+        foreach (StoredOutbox outbox in isProduction ? outboxes : [])
         {
             await outbox.ResendAsync(new MessageChoice([], Dead: false, Held: true, Unconfirmed: false), cancel);
         }

@@ -35,6 +35,7 @@ internal sealed class MessageCommands(CommandContext context)
         ["held"] = outbox.Counts.Held,
         ["blocked"] = outbox.Counts.Blocked,
         ["unconfirmed"] = outbox.Unconfirmed,
+        ["overdueCompensations"] = outbox.Counts.Overdue,
     };
 
     private static JsonNode JsonOf(StuckMessage message) => new JsonObject

@@ -1,5 +1,6 @@
 using System.Data.Common;
 using Ccr.Ccrctl.Store;
+using Ccr.Databases.Messages;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
 
@@ -13,12 +14,15 @@ internal sealed class StoredOutbox
 
     private const string Mark = $" {OutboxAction.Released}";
 
-    private const string IsDelayed = $"(NOT dead AND attempts > 0 AND error LIKE '{OutboxTable.TryLater}%')";
+    private const string IsDelayed = $"(NOT dead AND error LIKE '{OutboxTable.TryLater}%')";
 
     private readonly ReadOnlyDatabase _database;
     private readonly OutboxTable _table;
     private readonly OutboxServers _servers;
     private readonly MessageSql _sql;
+
+    /// <summary>The broker's table, and the job queue if the database has one.</summary>
+    private OutboxTable[] _tables = [];
     private string _origin = "";
     private string[] _held = [];
     private List<OutboxServer> _known = [];
@@ -31,6 +35,8 @@ internal sealed class StoredOutbox
     }
 
     public string Application => _table.Application;
+
+    public bool HasJobs => _tables.Length > 1;
 
     public OutboxCounts Counts { get; private set; } = null!;
 
@@ -83,32 +89,40 @@ internal sealed class StoredOutbox
     }
 
     /// <summary>The oldest dead letters and held messages, and after them the delayed and unconfirmed ones.</summary>
-    public Task<List<StuckMessage>> ListAsync(int limit, CancellationToken cancel) => _database.ReadAsync(
-        connection => Sql.RowsAsync(
-            connection,
-            $"SELECT id, {IsHeld}, destination, message_key, {_sql.AgeMs("created_at")}, attempts, error, "
-            + $"octet_length(body), dead, {IsDelayed} FROM {_sql.Outbox} WHERE {_table.Own} AND (dead OR {IsHeld} "
-            + $"OR {IsDelayed} OR {IsUnconfirmed}) ORDER BY (dead OR {IsHeld}) DESC, seq LIMIT {limit}",
-            row => new StuckMessage(
-                Application, MessageSql.TextOf(row, 0)!,
-                row.Number(1) != 0 ? "held" : row.Number(8) != 0 ? "dead" : row.Number(9) != 0 ? "delayed"
-                    : "unconfirmed",
-                MessageSql.TextOf(row, 2)!, MessageSql.TextOf(row, 3), row.Number(4), row.Number(5),
-                MessageSql.TextOf(row, 6), row.Number(7)),
-            cancel),
-        cancel);
+    public async Task<List<StuckMessage>> ListAsync(int limit, CancellationToken cancel)
+    {
+        List<StuckMessage> messages = [];
+        foreach (OutboxTable table in _tables)
+        {
+            messages.AddRange(await _database.ReadAsync(
+                connection => Sql.RowsAsync(
+                    connection,
+                    $"SELECT id, {IsHeld}, destination, message_key, {_sql.AgeMs("created_at")}, attempts, error, "
+                    + $"octet_length(body), dead, {IsDelayed} FROM {table.Name} WHERE {table.Pending} AND (dead "
+                    + $"OR {IsHeld} OR {IsDelayed} OR {IsUnconfirmed}) ORDER BY (dead OR {IsHeld}) DESC, seq "
+                    + $"LIMIT {limit}",
+                    StuckMessageOf, cancel),
+                cancel));
+        }
+
+        return [.. messages.OrderBy(one => one.State is not ("dead" or "held")).Take(limit)];
+    }
 
     /// <summary>Returns how many messages a replica will now try again.</summary>
     public async Task<long> ResendAsync(MessageChoice choice, CancellationToken cancel)
     {
         // These come first, because a held message that is resent must still wait for its proof.
-        long count = choice is { Unconfirmed: false, Ids: [] } ? 0 : await ChangeAsync(
-            $"{IsUnconfirmed} AND ({choice.Unconfirmed} OR {choice.HasId})", choice.Parameters,
-            rows => $"UPDATE {_sql.OutboxByNumber} SET action = concat(action, '{Mark}') WHERE {rows}", cancel);
-        count += await ChangeAsync(
-            choice with { Held = false },
-            rows => $"UPDATE {_sql.OutboxByNumber} SET dead = false, attempts = 0, retry_at = NULL, "
-                + $"origin = '{_origin}' WHERE {rows}", cancel);
+        long count = 0;
+        foreach (OutboxTable table in _tables)
+        {
+            count += choice is { Unconfirmed: false, Ids: [] } ? 0 : await ChangeAsync(
+                table, $"{IsUnconfirmed} AND ({choice.Unconfirmed} OR {choice.HasId})", choice.Parameters,
+                rows => $"UPDATE {table.ByNumber} SET action = concat(action, '{Mark}') WHERE {rows}", cancel);
+            count += await ChangeAsync(
+                table, Chosen(choice with { Held = false }), choice.Parameters,
+                rows => $"UPDATE {table.ByNumber} SET {table.Revival}, origin = '{_origin}' WHERE {rows}", cancel);
+        }
+
         return count + (!choice.Held ? 0 : await _database.WriteAsync(ReleaseAsync, cancel));
 
         // By their origins, so that it also covers messages whose transactions are still prepared.
@@ -125,19 +139,33 @@ internal sealed class StoredOutbox
     }
 
     /// <summary>Returns how many messages were deleted.</summary>
-    public Task<long> DiscardAsync(MessageChoice choice, CancellationToken cancel) =>
-        ChangeAsync(choice, _sql.DeleteMessages, cancel);
-
-    private Task<long> ChangeAsync(MessageChoice choice, Func<string, string> change, CancellationToken cancel)
+    public async Task<long> DiscardAsync(MessageChoice choice, CancellationToken cancel)
     {
-        string chosen = $"({choice.Dead} AND dead AND NOT {IsHeld}) OR ({choice.Held} AND {IsHeld})"
-            + $" OR ((dead OR {IsHeld} OR {IsDelayed}) AND {choice.HasId})";
-        return ChangeAsync(chosen, choice.Parameters, change, cancel);
+        long count = 0;
+        foreach (OutboxTable table in _tables)
+        {
+            // After damage, only an operator knows whether a call should be undone.
+            string ofDamage = table is JobTable ? $" OR (compensates AND {IsUnconfirmed} AND {choice.HasId})" : "";
+            count += await ChangeAsync(
+                table, Chosen(choice) + ofDamage, choice.Parameters, rows => _sql.Delete(table.Name, rows), cancel);
+        }
+
+        return count;
     }
+
+    private string Chosen(MessageChoice choice) =>
+        $"({choice.Dead} AND dead AND NOT {IsHeld}) OR ({choice.Held} AND {IsHeld})"
+        + $" OR ((dead OR {IsHeld} OR {IsDelayed}) AND {choice.HasId})";
+
+    private StuckMessage StuckMessageOf(DbDataReader row) => new(
+        Application, MessageSql.TextOf(row, 0)!,
+        row.Number(1) != 0 ? "held" : row.Number(8) != 0 ? "dead" : row.Number(9) != 0 ? "delayed" : "unconfirmed",
+        MessageSql.TextOf(row, 2)!, MessageSql.TextOf(row, 3), row.Number(4), row.Number(5),
+        MessageSql.TextOf(row, 6), row.Number(7));
 
     /// <summary>Changes rows by their numbers, so that it waits for no transaction of the application.</summary>
     private async Task<long> ChangeAsync(
-        string chosen, Parameter[] ids, Func<string, string> change, CancellationToken cancel)
+        OutboxTable table, string chosen, Parameter[] ids, Func<string, string> change, CancellationToken cancel)
     {
         for ((long count, long after) = (0, 0); ;)
         {
@@ -146,7 +174,7 @@ internal sealed class StoredOutbox
                 {
                     List<long> rows = await MessageSql.NumbersAsync(
                         connection,
-                        $"SELECT seq FROM {_sql.Outbox} WHERE {_table.Own} AND seq > {after} AND ({chosen}) "
+                        $"SELECT seq FROM {table.Name} WHERE {_table.Own} AND seq > {after} AND ({chosen}) "
                         + $"ORDER BY seq LIMIT {OutboxTable.PageRows}", ids, cancel);
                     _ = rows is [] ? 0 : await Sql.ExecuteAsync(connection, change(_table.Numbered(rows)), cancel);
                     return rows;
@@ -172,12 +200,34 @@ internal sealed class StoredOutbox
         _known = await _servers.ListAsync(connection, cancel);
         _origin = _known.Where(one => Fingerprint.AreSame(one.Origin, identity) && OutboxTable.IsPlain(one.Origin))
             .MaxBy(one => one.Beat)?.Origin ?? identity;
-        List<OutboxGroup> groups = await _table.GroupsAsync(connection, cancel);
-        _held = [.. groups.Select(one => one.Origin).Distinct()
-            .Where(one => OutboxServer.IsHeld(one, _origin, _known))];
-        Unconfirmed = (await MessageSql.NumbersAsync(
-            connection, $"SELECT count(*) FROM {_sql.Outbox} WHERE {_table.Own} AND {IsUnconfirmed}", [], cancel))[0];
-        return await _table.CountAsync(connection, groups, _held.Contains, cancel);
+        _tables = await HasJobsAsync(connection, cancel) ? [_table, new JobTable(_sql, Application)] : [_table];
+        OutboxCounts counts = OutboxCounts.None;
+        (_held, Unconfirmed) = ([], 0);
+        foreach (OutboxTable table in _tables)
+        {
+            // A delayed message of another origin is held too, although it is not counted before it is due.
+            List<string> origins = await Sql.RowsAsync(
+                connection, $"SELECT DISTINCT origin FROM {table.Name} WHERE {table.Own}", row => row.Text(0), cancel);
+            _held = [.. _held.Union(origins.Where(one => OutboxServer.IsHeld(one, _origin, _known)))];
+            Unconfirmed += (await MessageSql.NumbersAsync(
+                connection, $"SELECT count(*) FROM {table.Name} WHERE {table.Pending} AND {IsUnconfirmed}", [],
+                cancel))[0];
+            List<OutboxGroup> groups = await table.GroupsAsync(connection, cancel);
+            counts = counts.Add(await table.CountAsync(connection, groups, _held.Contains, cancel));
+        }
+
+        return counts;
+    }
+
+    private async Task<bool> HasJobsAsync(DbConnection connection, CancellationToken cancel)
+    {
+        if (!await _sql.JobTables.ExistAsync(connection, cancel))
+        {
+            return false;
+        }
+
+        await _sql.JobTables.CheckVersionAsync(connection, cancel);
+        return true;
     }
 }
 

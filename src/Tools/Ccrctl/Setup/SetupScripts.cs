@@ -113,11 +113,11 @@ internal static class SetupScripts
     }
 
     private static string[] MessageTables(bool messages, params string[] ofEngine) =>
-        messages ? ["message_tables", "outbox", .. ofEngine, "inbox"] : [];
+        messages ? ["message_tables", "outbox", .. ofEngine, "outbox_jobs", "outbox_calls", "inbox"] : [];
 
     private static string DefinitionsOf(MessageSql sql) => string.Concat(
-        $"{sql.OutboxTables.Definitions};{sql.InboxTables.Definitions}".Split(';', StringSplitOptions.TrimEntries)
-            .Distinct().Select(statement => $"{statement};\n"));
+        $"{sql.OutboxTables.Definitions};{sql.JobTables.Definitions};{sql.InboxTables.Definitions}"
+            .Split(';', StringSplitOptions.TrimEntries).Distinct().Select(statement => $"{statement};\n"));
 
     /// <summary>NAME or NAME@HOST, with or without quotes.</summary>
     private static string AccountOf(string user) => string.Join(

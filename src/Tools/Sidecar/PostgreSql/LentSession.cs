@@ -51,7 +51,8 @@ internal sealed class LentSession
                 return connection.Statements.Undone.Open;
             },
         };
-        (connection.FinalStatement, connection.RollbackStatement) = (Shared.BeforeCommit, Shared.BeforeRollback());
+        connection.AddFinalStatement(Shared.BeforeCommit);
+        connection.RollbackStatement = Shared.BeforeRollback();
         connection.Statements.Triggers = new DeferredTriggers(connection.Branch, Shared);
 
         // Npgsql would clean the session only at its next use. A retry must not meet the locks of a rollback.

@@ -135,7 +135,7 @@ public sealed class SnapshotReadTests(Servers servers, ITestOutputHelper output)
             () => ccr.RunAsync(_ => RunAsync("orders", "SELECT 1")));
         await Assert.ThrowsAnyAsync<Exception>(() => ccr.ReadAsync(
             ["orders"],
-            cancel => ccr.Outbox.SendAsync(new Messaging.OutboxMessage("sold", new byte[1]), cancel).AsTask()));
+            cancel => ccr.Outbox.SendAsync(new Ccr.Messaging.OutboxMessage("sold", new byte[1]), cancel).AsTask()));
 
         Assert.Equal("25006", write.SqlState);
         Assert.Contains("ReadAsync has a snapshot of only orders.", other.Message);
@@ -202,10 +202,10 @@ public sealed class SnapshotReadTests(Servers servers, ITestOutputHelper output)
 
     private async Task<string> HealthOfAsync() => await HealthAsync(LastReplica);
 
-    private sealed class NoSender : Messaging.IMessageSender
+    private sealed class NoSender : Ccr.Messaging.IMessageSender
     {
-        public Task<IReadOnlyList<Messaging.RejectedMessage>> SendAsync(
-            IReadOnlyList<Messaging.OutboxMessage> messages, CancellationToken cancellationToken) =>
+        public Task<IReadOnlyList<Ccr.Messaging.RejectedMessage>> SendAsync(
+            IReadOnlyList<Ccr.Messaging.OutboxMessage> messages, CancellationToken cancellationToken) =>
             throw new CcrManagerLostException("No message is expected.");
     }
 }
