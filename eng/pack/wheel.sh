@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# wheel.sh OUTDIR VERSION: the wheel of src/Packages/python. It is built in a copy, because setuptools writes beside
-# its sources.
+# wheel.sh OUTDIR VERSION: the wheel of src/Packages/python.
 set -eu
-[ $# = 2 ] || { echo "usage: eng/pack/wheel.sh OUTDIR VERSION" >&2 && exit 2; }
+# shellcheck source=eng/pack/copy.sh
+. eng/pack/copy.sh
 
 # Another Python may come first in PATH, and lack the modules of the distribution's packages.
 for python in /usr/bin/python3 python3 ''; do
@@ -11,14 +11,6 @@ for python in /usr/bin/python3 python3 ''; do
   ! "$python" -c 'import tomllib, setuptools, wheel' 2>/dev/null || break
 done
 
-mkdir -p "$1"
-target=$(cd "$1" && pwd) copy=$(mktemp -d)
-trap 'rm -rf "$copy"' EXIT
-cp -R src/Packages/python/. LICENSE "$copy"
-sed "s/^__version__ = .*/__version__ = \"$2\"/" src/Packages/python/ccr/__init__.py >"$copy/ccr/__init__.py"
-cd "$copy"
+enter_copy python ccr/__init__.py "s/^__version__ = .*/__version__ = \"$2\"/"
 umask 022
-chmod -R u=rwX,go=rX .
-SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-946684800} "$python" -B -c \
-  'import sys; from setuptools import build_meta; build_meta.build_wheel(sys.argv[1])' "$target" >build.log 2>&1 ||
-  { cat build.log >&2 && exit 1; }
+quietly "$python" -B -c 'import sys; from setuptools import build_meta; build_meta.build_wheel(sys.argv[1])' "$target"
