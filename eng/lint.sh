@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # `./ccr lint`: formatting and analyzers for C#; clang-tidy, shellcheck, ruff, mypy, ESLint and luacheck for the rest.
-# Ruby and PHP get a check of their syntax.
+# Ruby and PHP get a check of their syntax. The compilers check the Java package and the types of the npm package.
 # The last line is "N passed, N failed", and counts these checks. A check that cannot run fails.
 set -u
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 2
@@ -11,7 +11,7 @@ passed=0 failed=0
 
 usage() {
   cat <<'TEXT'
-./ccr lint [csharp] [c] [shell] [python] [javascript] [ruby] [php] [lua]
+./ccr lint [csharp] [c] [shell] [python] [javascript] [java] [ruby] [php] [lua]
   Without a language it checks all of them. The C, shell and Python files in eng/lint-exempt.txt are not checked.
   `dotnet format Ccr.sln` corrects the formatting of C#.
 TEXT
@@ -99,21 +99,30 @@ lint_python() {
   done
 }
 
-# run_eslint FILE...: Debian's ESLint cannot parse current JavaScript, so the locked version comes from npm.
-run_eslint() {
+# run_from_npm PROGRAM ARGUMENT...: Debian's linters cannot parse current JavaScript, so locked versions come from npm.
+run_from_npm() {
   local home=$artifacts/eslint
   if ! cmp -s eng/eslint/package-lock.json "$home/installed.json"; then
     mkdir -p "$home" && cp eng/eslint/package*.json "$home" &&
       (cd "$home" && npm ci --include=dev --ignore-scripts --no-audit --no-fund) &&
       cp eng/eslint/package-lock.json "$home/installed.json" || return
   fi
-  NODE_PATH=$home/node_modules "$home/node_modules/.bin/eslint" --config eng/eslint/config.cjs --max-warnings 0 "$@"
+  NODE_PATH=$home/node_modules "$home/node_modules/.bin/$1" "${@:2}"
 }
 
 lint_javascript() {
   mapfile -t found < <(files '*.js' '*.mjs' '*.cjs')
   prepare javascript "${found[@]}" || return 0
-  check eslint run_eslint "${found[@]}"
+  check eslint run_from_npm eslint --config eng/eslint/config.cjs --max-warnings 0 "${found[@]}"
+  check tsc run_from_npm tsc --noEmit --strict --module nodenext --typeRoots "$artifacts/eslint/node_modules/@types" \
+    --types node src/Packages/node/index.d.ts
+}
+
+lint_java() {
+  mapfile -t found < <(files 'src/Packages/java/*.java')
+  prepare java "${found[@]}" || return 0
+  mkdir -p "$artifacts/javac"
+  check "javac -Xlint" eng/pack/jar.sh "$artifacts/javac" 0.0.0
 }
 
 # check_ruby FILE...: ruby -w prints a warning, and still succeeds.
@@ -143,10 +152,10 @@ lint_lua() {
   check luacheck luacheck --no-color --quiet "${found[@]}"
 }
 
-[ $# != 0 ] || set -- shell python javascript ruby php lua c csharp
+[ $# != 0 ] || set -- shell python javascript java ruby php lua c csharp
 for language in "$@"; do
   case $language in
-    csharp | c | shell | python | javascript | ruby | php | lua) ;;
+    csharp | c | shell | python | javascript | java | ruby | php | lua) ;;
     -h | --help) usage && exit 0 ;;
     *) usage >&2 && exit 2 ;;
   esac
