@@ -18,6 +18,12 @@ final class Drivers {
     }
 
     static void check() {
+        if (!checked) {
+            checkOnce();
+        }
+    }
+
+    private static synchronized void checkOnce() {
         if (checked) {
             return;
         }
@@ -29,6 +35,7 @@ final class Drivers {
         }
         if (HAS_JDBC) {
             DriverSession.checkMembers();
+            JoiningDriver.register();
         }
         checked = true;
     }

@@ -30,7 +30,7 @@ final class JoinedDataSource {
         if (method.getName().equals("unwrap") && ((Class<?>) arguments[0]).isInstance(proxy)) {
             return proxy;
         }
-        Object result = Proxies.forward(pool, method, arguments);
+        Object result = JoiningDriver.forwardToPool(pool, method, arguments);
         return result instanceof Connection connection ? JoinedConnection.of(connection) : result;
     }
 }

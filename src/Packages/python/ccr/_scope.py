@@ -6,9 +6,9 @@ import inspect
 import threading
 import time
 from collections.abc import Callable, Iterator
-from concurrent.futures import Future
+from concurrent.futures import FIRST_COMPLETED, Future, wait
 from contextvars import ContextVar
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from ccr._control import Outcome, Reply, TransactionError
 from ccr._hooks import Hook
@@ -19,6 +19,9 @@ Listener = TypeVar("Listener", bound=Callable[[Outcome], object])
 # A timer that all requests share inherits the scope of the first one. After a transaction's default timeout, a failed
 # scope no longer stops it.
 FAILURE_LASTS_S = 60.0
+
+# How long a thread's work waits for Thread.join, while the work that has started the thread still runs.
+JOIN_WAIT_S = 5.0
 
 _listeners: list[Callable[[Outcome], object]] = []
 
@@ -92,6 +95,9 @@ class Scope:
 
 current: ContextVar[Scope | None] = ContextVar("ccr", default=None)
 
+# The scope that has started this thread, and a future that completes when that scope's work joins the thread.
+starter: ContextVar[tuple[Scope, Future[None]] | None] = ContextVar("ccr-starter", default=None)
+
 
 @contextlib.contextmanager
 def as_current(scope: Scope | None) -> Iterator[None]:
@@ -112,8 +118,22 @@ def active() -> Scope | None:
     return None if (scope := current.get()) is None or scope.is_over else scope
 
 
+def _await_join() -> None:
+    """Only a thread that the work waits for is surely its own. Any other may serve all requests, so it is late."""
+    if not (started := starter.get()) or started[0] is not current.get():
+        return
+    scope, joined = started
+    either: list[Future[Any]] = [joined, scope.outcome]
+    if not wait(either, JOIN_WAIT_S, FIRST_COMPLETED).done and not scope.work_ended.is_set():
+        raise RuntimeError(
+            f"This thread was started in transaction {scope.id}, which has not joined it. Call Thread.join, or use a "
+            "ThreadPoolExecutor. Start an independent thread with ccr.after_commit, or before the transaction.")
+    wait(either, return_when=FIRST_COMPLETED)
+
+
 def resolve() -> Scope | None:
     """The scope of work that begins now. Late work waits for the outcome, and fails unless that is a commit."""
+    _await_join()
     # A blocked event loop could not send the response that the outcome needs. The sidecar then does the waiting.
     if (scope := current.get()) and scope.is_late and not running_loop():
         scope.outcome.result()
@@ -132,6 +152,7 @@ async def aresolve() -> Scope | None:
 
 def token() -> str | None:
     """The current transaction's token."""
+    _await_join()
     return scope.token if (scope := active()) else None
 
 

@@ -40,5 +40,6 @@ def in_thread(function: Callable[[], T]) -> Future[T]:
         for cleanup in cleanups:
             cleanup()
 
-    threading.Thread(target=contextvars.Context().run, args=(main,), name="ccr", daemon=False).start()
+    thread = threading.Thread(target=contextvars.Context().run, args=(main,), name="ccr", daemon=False)
+    contextvars.Context().run(thread.start)
     return future

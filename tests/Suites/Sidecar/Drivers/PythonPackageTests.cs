@@ -13,7 +13,8 @@ public sealed class PythonPackageTests(Servers servers) : ClientTest(servers)
         [
             "work_that_would_run_later", "other_drivers", "hooks_and_listeners", "cancellation", "late_tasks",
             "shared_timer", "shared_connection", "own_transactions", "psycopg2_classes", "held_cursors", "pools",
-            "asyncpg_statements", "thread_pool", "psycopg2_settings",
+            "asyncpg_statements", "thread_pool", "psycopg2_settings", "joined_threads", "late_threads",
+            "shared_thread",
         ],
         [false, true]);
 

@@ -50,6 +50,7 @@ public sealed class JarTests(Servers servers, JarPrograms programs) : SidecarTes
     [InlineData("metadata", "FAILED\nThe work has failed.", "ID-kept")]
     [InlineData("uncommitted", "FAILED\nThe work has failed.", "ID-kept")]
     [InlineData("begun", "FAILED\nA connection cannot enter", "ID-kept")]
+    [InlineData("manager", "FAILED\nFATAL: role \"ccr-unknown\"", "ID-kept")]
     [InlineData("future", "FAILED\nThe work has returned a java.util.concurrent.CompletableFuture", "")]
     [InlineData("retry", "FAILED\nCOMMITTED\nhook null\n", "ID-serializable")]
     [InlineData("interrupted", "COMMITTED\n", "ID-kept")]

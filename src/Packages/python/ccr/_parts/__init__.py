@@ -1,7 +1,7 @@
 """What Ccr changes in each library. Connections join in their driver, so every pool and ORM on it is covered."""
 from typing import Any
 
-from ccr._parts import asyncpg, calls, django, executors, psycopg, psycopg2, sqlalchemy, starlette
+from ccr._parts import asyncpg, calls, django, executors, psycopg, psycopg2, sqlalchemy, starlette, threads
 from ccr._patching import when_imported
 
 _OTHER_DRIVERS = ["adbc_driver_postgresql", "aiopg", "pg8000", "pgdb", "psqlpy", "psycopg2cffi", "pg._pg"]
@@ -22,6 +22,7 @@ def install() -> None:
         "sqlalchemy": sqlalchemy.patch_engine,
         "sqlalchemy.orm": sqlalchemy.patch_sessions,
         "starlette.background": starlette.patch,
+        "threading": threads.patch,
     })
 
 

@@ -102,7 +102,9 @@ def patch_pool(pools: Any) -> None:
         with ordinary():
             return await original(*args, **named)
 
-    @wraps(pools.AsyncConnectionPool, "__init__")
-    def create(original: Any, *args: Any, **named: Any) -> None:
+    def start(original: Any, *args: Any, **named: Any) -> None:
         with ordinary():
             original(*args, **named)
+
+    wraps(pools.ConnectionPool, "__init__", "open")(start)
+    wraps(pools.AsyncConnectionPool, "__init__")(start)

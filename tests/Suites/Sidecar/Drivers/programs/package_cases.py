@@ -2,6 +2,7 @@
 import asyncio
 import contextvars
 import pathlib
+import queue
 import subprocess
 import sys
 import threading
@@ -97,13 +98,13 @@ async def cancellation():
 async def late_tasks():
     pool, tasks = await asyncpg.create_pool(ADDRESS, min_size=1, max_size=1), []
 
-    async def start(id):
+    async def spawn(id):
         tasks.append(asyncio.create_task(pool.execute("INSERT INTO ledger VALUES ($1)", id)))
 
-    await aroll_back(lambda: start(UNDONE))
+    await aroll_back(lambda: spawn(UNDONE))
     with raises(ccr.TransactionError, saying="after_commit"):
         await tasks[0]
-    await ccr.arun(lambda: start(KEPT))
+    await ccr.arun(lambda: spawn(KEPT))
     await tasks[1]
 
 
@@ -121,6 +122,61 @@ def thread_pool():
     with ThreadPoolExecutor(1) as threads:
         roll_back(lambda: threads.submit(insert, UNDONE).result())
         threads.submit(insert, KEPT).result()
+
+
+def start(function, *args):
+    (thread := threading.Thread(target=function, args=args)).start()
+    return thread
+
+
+def joined_threads():
+    def work(id):
+        for thread in [start(insert, id), start(lambda: start(insert, f"{UNDONE}-inner").join())]:
+            thread.join()
+
+    roll_back(lambda: work(UNDONE))
+    ccr.run(lambda: start(insert, KEPT).join())
+
+
+def late_threads():
+    threads, refused = [], []
+
+    def refused_insert():
+        with raises(ccr.TransactionError, saying="after_commit"):
+            insert(UNDONE)
+        refused.append(True)
+
+    roll_back(lambda: (threads.append(start(refused_insert)), time.sleep(0.2)))
+    ccr.run(lambda: threads.append(start(insert, KEPT)))
+    for thread in threads:
+        thread.join()
+    assert refused
+
+
+def shared_thread():
+    """A worker that the transaction has started, and waits for, does not work in it. Nor does a pool's own thread."""
+    import psycopg_pool
+    jobs, errors = queue.Queue(), queue.Queue()
+
+    def serve():
+        while id := jobs.get():
+            try:
+                insert(id)
+            except RuntimeError as error:
+                errors.put(error)
+
+    def work():
+        with psycopg_pool.ConnectionPool(ADDRESS, open=False, configure=lambda db: db.execute("COMMIT")) as pool:
+            pool.wait(4)
+        start(serve)
+        jobs.put(UNDONE)
+        assert "Thread.join" in str(errors.get(timeout=30))
+
+    try:
+        ccr.run(work)
+        jobs.put(KEPT)
+    finally:
+        jobs.put(None)
 
 
 def shared_connection():

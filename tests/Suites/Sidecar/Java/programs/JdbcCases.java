@@ -51,6 +51,13 @@ public class JdbcCases {
                     db.commit();
                 }
             }
+            case "manager" -> {
+                failing(() -> {
+                    write(DriverManager.getConnection(POOL.getJdbcUrl()), id);
+                    return write(DriverManager.getConnection(POOL.getJdbcUrl() + "-unknown"), id);
+                });
+                write(DriverManager.getConnection(POOL.getJdbcUrl()), id + "-kept");
+            }
             case "future" -> failing(() -> CompletableFuture.completedFuture(write(ORDERS, id)));
             case "interrupted" -> Ccr.run(() -> {
                 write(ORDERS, id + "-kept");
@@ -77,8 +84,11 @@ public class JdbcCases {
     }
 
     static int write(DataSource source, String id) throws SQLException {
-        try (Connection db = source.getConnection();
-                PreparedStatement insert = db.prepareStatement("INSERT INTO ledger VALUES (?)")) {
+        return write(source.getConnection(), id);
+    }
+
+    static int write(Connection db, String id) throws SQLException {
+        try (db; PreparedStatement insert = db.prepareStatement("INSERT INTO ledger VALUES (?)")) {
             insert.setString(1, id);
             return insert.executeUpdate();
         }
