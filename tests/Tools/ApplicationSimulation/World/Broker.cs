@@ -17,6 +17,9 @@ internal sealed class Broker(Deployment world)
     private long _troubleUntilUs;
     private bool _isSilent;
 
+    /// <summary>The pauses after its remaining answers of "try later", which double from one second.</summary>
+    public long DelaysUs => (128 - (128 >> _delaysLeft)) * 1_000_000L;
+
     private Random Random => world.Random;
 
     public static OutboxMessage MessageOf(long row, string? key) =>

@@ -74,7 +74,8 @@ internal sealed class Script(Deployment world)
         }
 
         // A frozen replica's locks must end without it. What it does when it wakes up must do no harm.
-        await AwaitAsync("Liveness", WhyUnsettled, RecoveryUs + (Plan.HasLongOutage ? OutageUs : 0));
+        await AwaitAsync(
+            "Liveness", WhyUnsettled, RecoveryUs + (Plan.HasLongOutage ? OutageUs : 0) + world.Broker.DelaysUs);
         if (world.Replicas.Exists(one => !one.IsIdle || one.Process.IsFrozen))
         {
             world.Replicas.FindAll(one => one.Process.IsFrozen).ForEach(one => world.Scheduler.Thaw(one.Process));
