@@ -13,6 +13,11 @@ internal sealed class JobRow : OutboxRow
     /// <summary>True if the message undoes a call. Its ID is then the call's key.</summary>
     public bool Compensates { get; init; }
 
+    /// <summary>
+    /// True if the program may have sent the ID twice. Otherwise the row's deletion alone makes it take effect once.
+    /// </summary>
+    public bool NeedsInbox { get; init; }
+
     /// <summary>When a delayed message is due, in milliseconds since 1970, or 0. Only its writer knows it.</summary>
     public long DueMs { get; init; }
 
@@ -22,7 +27,7 @@ internal sealed class JobRow : OutboxRow
     public static new string Columns(MessageSql sql) =>
         "seq, id, destination, message_key, key_hash, headers, "
         + $"CASE WHEN octet_length(body) <= {InlineBytes} THEN body END, action, origin, {sql.AgeMs("created_at")}, "
-        + "attempts, target, compensates, claims";
+        + "attempts, target, compensates, claims, needs_inbox";
 
     public static new JobRow Read(DbDataReader row) => new()
     {
@@ -40,6 +45,7 @@ internal sealed class JobRow : OutboxRow
         Target = MessageSql.TextOf(row, 11)!,
         Compensates = row.Number(12) != 0,
         Claims = (int)row.Number(13),
+        NeedsInbox = row.Number(14) != 0,
     };
 }
 

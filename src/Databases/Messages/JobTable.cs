@@ -26,7 +26,7 @@ internal sealed class JobTable(MessageSql sql, string application) : OutboxTable
 
     private const string Inserted =
         "(application, id, destination, headers, body, action, origin, lane, target, compensates, message_key, "
-        + "key_hash, due_ms, created_at, retry_at)";
+        + "needs_inbox, key_hash, due_ms, created_at, retry_at)";
 
     public override string Name => Statements.Jobs;
 
@@ -36,8 +36,7 @@ internal sealed class JobTable(MessageSql sql, string application) : OutboxTable
 
     public override string Revival => $"dead = false, attempts = 0, claims = 0, error = NULL, retry_at = {Now}";
 
-    /// <summary>The subquery lets PostgreSQL use the clock as the bound of an index scan.</summary>
-    private string Now => Statements is MySqlMessages ? Statements.Now : $"(SELECT {Statements.Now})";
+    private string Now => Statements.StatementTime;
 
     /// <summary>The lane of a handler.</summary>
     public static string LaneOf(string handler) => $"to:{handler}";
@@ -48,15 +47,15 @@ internal sealed class JobTable(MessageSql sql, string application) : OutboxTable
         new($"id{index}", row.Id), new($"to{index}", row.Destination), new($"headers{index}", row.Headers),
         new($"body{index}", row.Body), new($"action{index}", row.Action), new($"origin{index}", row.Origin),
         new($"target{index}", row.Target), new($"key{index}", row.Key), new($"hash{index}", row.KeyHash),
-        new($"due{index}", row.DueMs),
+        new($"due{index}", row.DueMs), new($"inbox{index}", row.NeedsInbox),
     ];
 
     /// <summary>Returns the SQL that adds an unsettled row, and returns its number. Any session can run it.</summary>
     public string Insert(string database, int i, bool compensates) =>
         $"INSERT INTO {Statements.PrefixIn(database)}outbox_jobs {Inserted} VALUES ('{Application}', @id{i}, @to{i}, "
         + $"@headers{i}, @body{i}, @action{i}, @origin{i}, '{Unsettled}', @target{i}, {compensates}, @key{i}, "
-        + $"@hash{i}, @due{i}, GREATEST({Statements.Now}, {Statements.TimeOf($"@due{i}")}), {In(ReservedMs)})"
-        + Statements.ReturningNumber;
+        + $"@inbox{i}, @hash{i}, @due{i}, GREATEST({Statements.Now}, {Statements.TimeOf($"@due{i}")}), "
+        + $"{In(ReservedMs)}){Statements.ReturningNumber}";
 
     /// <summary>
     /// Deletes a row in its handler's transaction, and so locks it against other replicas. Returns false if it is gone.
@@ -64,7 +63,7 @@ internal sealed class JobTable(MessageSql sql, string application) : OutboxTable
     public async Task<bool> TryTakeAsync(DbConnection connection, string database, JobRow row, CancellationToken cancel)
     {
         string text = $"DELETE FROM {Statements.PrefixIn(database)}outbox_jobs WHERE seq = @seq AND id = @id"
-            + (Statements is MySqlMessages ? "; SELECT ROW_COUNT()" : " RETURNING 1");
+            + Statements.ReturningOne;
         return await MessageSql.NumbersAsync(connection, text, [new("seq", row.Seq), new("id", row.Id)], cancel)
             .ConfigureAwait(false) is [1];
     }
@@ -138,7 +137,7 @@ internal sealed class JobTable(MessageSql sql, string application) : OutboxTable
         JobFailure[] stored = [.. failures.Where(one => locked.Contains(one.Row.Seq))];
         IEnumerable<string> changes = stored.Select((one, i) => Update(
             [one.Row.Seq],
-            $"lane = target, action = '', claims = 0, attempts = {one.Attempts}, error = @why{i}, "
+            $"lane = target, action = '', claims = 0, blocked = false, attempts = {one.Attempts}, error = @why{i}, "
             + (one.PauseMs is { } pause ? $"retry_at = {In(pause)}" : "retry_at = NULL, dead = true"),
             $" AND id = @id{i}")!);
         Parameter[] values = [.. stored.SelectMany(

@@ -40,7 +40,7 @@ public sealed class Outbox : ICcrOutbox
         string destination, ReadOnlyMemory<byte> body, string? key = null,
         CancellationToken cancellationToken = default)
     {
-        OutboxMessage message = new(destination, body) { Key = key };
+        OutboxMessage message = new(destination, body) { Key = key, HasNewId = true };
         await SendAsync(message, cancellationToken).ConfigureAwait(false);
         return message.Id;
     }

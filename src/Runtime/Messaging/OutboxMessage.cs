@@ -48,6 +48,9 @@ public sealed record OutboxMessage(string Destination, ReadOnlyMemory<byte> Body
     /// How long after receiving the message the broker may drop it. The time in the outbox does not count.
     /// </summary>
     public TimeSpan? TimeToLive { get; init; }
+
+    /// <summary>True if Ccr has made the ID for this one message, which therefore has no duplicate.</summary>
+    internal bool HasNewId { get; init; }
 }
 
 /// <summary>Handles the messages of a local destination. Each attempt has a new service scope.</summary>

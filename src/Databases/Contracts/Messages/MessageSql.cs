@@ -84,6 +84,12 @@ internal abstract class MessageSql
     /// <summary>Follows an INSERT, and returns the number of its row.</summary>
     public abstract string ReturningNumber { get; }
 
+    /// <summary>Follows the DELETE of one row, and returns 1 only if that row has existed.</summary>
+    public abstract string ReturningOne { get; }
+
+    /// <summary>An expression for the server's time that can be the bound of an index scan.</summary>
+    public virtual string StatementTime => Now;
+
     public abstract string InSeconds(string seconds);
 
     /// <summary>An expression for the time that is so many milliseconds after the start of 1970.</summary>

@@ -37,10 +37,10 @@ internal sealed class MySqlMessages : MessageSql
             destination varbinary(200) NOT NULL, message_key varbinary(200), key_hash bigint,
             headers mediumblob NOT NULL, body mediumblob NOT NULL, action blob NOT NULL, origin varchar(64) NOT NULL,
             lane varbinary(210) NOT NULL, target varbinary(210) NOT NULL, due_ms bigint NOT NULL,
-            compensates boolean NOT NULL, created_at datetime(3) NOT NULL, retry_at datetime(3),
-            blocked boolean NOT NULL DEFAULT false, claims int NOT NULL DEFAULT 0, attempts int NOT NULL DEFAULT 0,
-            dead boolean NOT NULL DEFAULT false, error blob,
-            KEY (application, lane, retry_at), KEY (created_at), KEY (key_hash, due_ms, seq))
+            compensates boolean NOT NULL, needs_inbox boolean NOT NULL, created_at datetime(3) NOT NULL,
+            retry_at datetime(3), blocked boolean NOT NULL DEFAULT false, claims int NOT NULL DEFAULT 0,
+            attempts int NOT NULL DEFAULT 0, dead boolean NOT NULL DEFAULT false, error blob,
+            KEY (application, lane, retry_at), KEY (application, created_at), KEY (key_hash, due_ms, seq))
         ENGINE = InnoDB CHARACTER SET ascii COLLATE ascii_bin;
         CREATE TABLE IF NOT EXISTS ccr_outbox_calls (id varbinary(200), step int, PRIMARY KEY (id, step))
         ENGINE = InnoDB
@@ -102,6 +102,8 @@ internal sealed class MySqlMessages : MessageSql
         "SELECT step FROM ccr_outbox_calls WHERE id = @id AND step = 0 FOR UPDATE NOWAIT";
 
     public override string ReturningNumber => "; SELECT LAST_INSERT_ID()";
+
+    public override string ReturningOne => "; SELECT ROW_COUNT()";
 
     public override string TimeOf(string milliseconds) =>
         $"CAST('1970-01-01' AS DATETIME(3)) + INTERVAL {milliseconds} * 1000 MICROSECOND";

@@ -63,7 +63,7 @@ internal sealed class HandlerJobRun(CcrRuntime ccr, JobQueue queue, JobHandler h
         {
             ofProvider = null;
             return await TryTakeAsync(row, cancel).ConfigureAwait(false)
-                && await _inbox.TryAddAsync(row.Id, cancel).ConfigureAwait(false);
+                && (!row.NeedsInbox || await _inbox.TryAddAsync(row.Id, cancel).ConfigureAwait(false));
         }
 
         async Task HandleAsync(CancellationToken cancel)
@@ -99,7 +99,7 @@ internal sealed class HandlerJobRun(CcrRuntime ccr, JobQueue queue, JobHandler h
     private static bool IsOfProvider(Exception error)
     {
         Exception[] causes = [.. TransientErrors.CausesOf(error)];
-        return !Array.Exists(causes, cause => cause is DbException or CcrException or FileNotFoundException)
+        return !Array.Exists(causes, cause => cause is DbException or CcrException)
             && (Array.Exists(causes, cause => cause is BrokenCircuitException)
                 || (SenderCalls.IsOutage(error) && (WorkNeeds.Current is { HasSentRequest: true }
                     || causes[^1] is not (OperationCanceledException or TimeoutException))));

@@ -84,6 +84,7 @@ internal sealed class JobQueue
             Origin = origin,
             Target = target,
             Compensates = compensates,
+            NeedsInbox = !message.HasNewId && !compensates,
             DueMs = message.NotBefore is { } due ? Math.Clamp(due.ToUnixTimeMilliseconds() + 1, 1, latestMs) : 0,
         };
     }
@@ -174,7 +175,7 @@ internal sealed class JobQueue
         {
             failures = await TryStepAsync(failures, closing).ConfigureAwait(false) ? 0 : failures + 1;
             Task pause = failures == 0
-                ? Workers.WaitAsync(_surveyAtMs, closing)
+                ? Workers.WaitAsync(_isReady ? _surveyAtMs : Math.Max(_surveyAtMs, _absentUntilMs), closing)
                 : _setup.Time.DelayAsync(Math.Min(PauseMsMin << Math.Min(failures, 5), PauseMsMax), closing);
             await pause.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -192,7 +193,6 @@ internal sealed class JobQueue
     {
         if (!_isReady && NowMs < Volatile.Read(ref _absentUntilMs))
         {
-            _surveyAtMs = Volatile.Read(ref _absentUntilMs);
             Workers.ForgetDueTimes();
             return true;
         }
@@ -232,7 +232,7 @@ internal sealed class JobQueue
         Table.StoresUnicode = _relay.Table.StoresUnicode;
         await _settler.SettleOwnAsync(connection, Workers.TakeCommitted(), stop).ConfigureAwait(false);
         await _claims.StoreResultsAsync(connection, stop).ConfigureAwait(false);
-        if (NowMs >= _surveyAtMs || _surveyAtMs - NowMs is > OutboxRelay.SweepMs and <= AbsentMs)
+        if (NowMs >= _surveyAtMs)
         {
             await SurveyAsync(connection, stop).ConfigureAwait(false);
         }

@@ -145,6 +145,7 @@ internal sealed class JobWorkers(TimeProvider time)
         lock (_lock)
         {
             Array.ForEach(Lanes, lane => lane.DueAtMs = long.MaxValue);
+            _draining = null;
         }
     }
 
@@ -239,6 +240,11 @@ internal sealed class JobWorkers(TimeProvider time)
     /// <summary>Starts the reserved rows. If the claim has failed, it may still have been stored.</summary>
     public void EndClaim(Lane lane, List<JobRow> chosen, bool isClaimed)
     {
+        if (!isClaimed)
+        {
+            NoteDue(lane.Name, inMs: 0);
+        }
+
         foreach (JobRow row in chosen)
         {
             if (isClaimed)
@@ -261,7 +267,9 @@ internal sealed class JobWorkers(TimeProvider time)
     }
 
     private int FreeIn(Lane lane) =>
-        _isClosed || _hasSuspect || (_draining is not null && (_draining != lane || _working > 0)) ? 0 : lane.Free;
+        _isClosed || _hasSuspect || (_draining is { WhyDown: null } && (_draining != lane || _working > 0))
+            ? 0
+            : lane.Free;
 
     private void LeaveToTable(JobRow row)
     {
