@@ -1,7 +1,6 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Text;
-using Ccr.Client;
+using Ccr.Runtime.Messaging.Consuming;
 using RabbitMQ.Client;
 
 namespace Ccr.Messaging;
@@ -13,12 +12,10 @@ internal static class AmqpMessages
         "AMQP allows 255 bytes for an ID, a routing key, an exchange, a property and a header name.";
 
     private const int ShortStringBytesMax = 255;
-    private const string ContentType = "content-type", TraceParent = "traceparent", TraceState = "tracestate";
+    private const string ContentType = "content-type";
 
     /// <summary>RabbitMQ refuses a message that expires after more than ten years.</summary>
     private const double ExpirationMsMax = 315_360_000_000;
-
-    private static readonly ActivitySource Source = new(CcrTelemetry.Name);
 
     /// <summary>
     /// The AMQP properties of a message. Null if a text exceeds AMQP's limit (see <see cref="TooLong"/>).
@@ -58,27 +55,6 @@ internal static class AmqpMessages
         };
     }
 
-    /// <summary>Begins a span in the trace of an outgoing message, if Ccr's activity source has a listener.</summary>
-    public static Activity? StartSending(OutboxMessage message) => Source.HasListeners()
-        && ParentIn(message.Headers) is { } parent
-        ? Source.StartActivity($"send {message.Destination}", ActivityKind.Producer, parent)
-        : null;
-
-    /// <summary>Continues the trace of a received message. Without a listener it still passes the trace on.</summary>
-    public static Activity? StartHandling(string queue, IReadOnlyDictionary<string, string> headers)
-    {
-        ActivityContext? parent = ParentIn(headers);
-        return Source.StartActivity($"process {queue}", ActivityKind.Consumer, parent ?? default)
-            ?? (parent is { } known
-                ? new Activity($"process {queue}") { TraceStateString = known.TraceState }
-                    .SetParentId(known.TraceId, known.SpanId, known.TraceFlags).Start()
-                : null);
-    }
-
-    private static ActivityContext? ParentIn(IReadOnlyDictionary<string, string> headers) => ActivityContext.TryParse(
-        headers.GetValueOrDefault(TraceParent), headers.GetValueOrDefault(TraceState), isRemote: true,
-        out ActivityContext parent) ? parent : null;
-
     /// <summary>
     /// Headers that keep a message's trace context. RabbitMQ's client would overwrite it with its own, even one that
     /// has no parent.
@@ -88,7 +64,10 @@ internal static class AmqpMessages
         object? IDictionary<string, object?>.this[string key]
         {
             get => this[key];
-            set => this[key] = key is TraceParent or TraceState && TryGetValue(key, out object? own) ? own : value;
+            set => this[key] =
+                key is MessageSpans.TraceParent or MessageSpans.TraceState && TryGetValue(key, out object? own)
+                    ? own
+                    : value;
         }
     }
 }

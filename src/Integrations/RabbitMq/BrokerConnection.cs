@@ -1,4 +1,3 @@
-using Ccr.Protocol;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
 
@@ -75,25 +74,6 @@ internal sealed class BrokerConnection : IAsyncDisposable
     public static async Task<BrokerConnection> OpenAsync(
         IConnectionFactory factory, string name, Action<string?>? alarmed, CancellationToken cancellation) =>
         new(await factory.CreateConnectionAsync(name, cancellation).ConfigureAwait(false), alarmed);
-
-    /// <summary>
-    /// Joins the messages of an error and its inner exceptions. The client's outer message is the same for a wrong
-    /// address and for a wrong password.
-    /// </summary>
-    public static string Describe(Exception error)
-    {
-        List<string> messages = [];
-        for (Exception? cause = error; cause is not null; cause = cause.InnerException)
-        {
-            if (cause is not AggregateException && Printable.Clause(cause.Message) is var text
-                && !messages.Contains(text))
-            {
-                messages.Add(text);
-            }
-        }
-
-        return $"{string.Join(": ", messages)}.".ReplaceLineEndings(" ");
-    }
 
     /// <summary>Closes a channel in the background, because an unhealthy broker may not respond.</summary>
     public static void Close(IChannel channel) => _ = Task.Run(() => channel.DisposeAsync().AsTask());

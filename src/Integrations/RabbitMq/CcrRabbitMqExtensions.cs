@@ -1,8 +1,6 @@
 using Ccr;
 using Ccr.Messaging;
-using Microsoft.Extensions.DependencyInjection.Extensions;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Microsoft.Extensions.Hosting;
+using Ccr.Runtime.Messaging.Consuming;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
@@ -22,51 +20,11 @@ public static class CcrRabbitMqExtensions
     {
         ArgumentNullException.ThrowIfNull(services);
         ArgumentNullException.ThrowIfNull(options);
-        RabbitMqConsumer? consumer = null;
-        services.TryAddScoped<THandler>();
-        services.AddSingleton<IHostedService>(provider => new Hosted(
-            consumer = new RabbitMqConsumer(
-                provider.GetRequiredService<CcrRuntime>(), options,
-                (message, cancel) => HandleAsync<THandler>(provider, message, cancel)),
-            provider.GetService<IHostApplicationLifetime>()));
-        services.AddHealthChecks().AddAsyncCheck(
-            $"ccr-consumer-{options.Queue}",
-            cancel => consumer?.CheckHealthAsync(new HealthCheckContext(), cancel)
-                ?? Task.FromResult(HealthCheckResult.Degraded($"The consumer of {options.Queue} has not started.")));
-        return services;
-    }
-
-    private static async Task HandleAsync<THandler>(
-        IServiceProvider provider, ReceivedMessage message, CancellationToken cancel)
-        where THandler : class, IRabbitMqHandler
-    {
-        AsyncServiceScope scope = provider.CreateAsyncScope();
-        await using (scope.ConfigureAwait(false))
-        {
-            await scope.ServiceProvider.GetRequiredService<THandler>().HandleAsync(message, cancel)
-                .ConfigureAwait(false);
-        }
-    }
-
-    /// <summary>
-    /// The consumer as a hosted service. It implements IDisposable, because a container that is disposed of
-    /// synchronously rejects a service that only has DisposeAsync.
-    /// </summary>
-    private sealed class Hosted(RabbitMqConsumer consumer, IHostApplicationLifetime? lifetime)
-        : IHostedService, IDisposable
-    {
-        /// <summary>
-        /// Defers the start until the host has started. A later hosted service may still migrate the databases, or
-        /// prepare what the handlers need.
-        /// </summary>
-        public Task StartAsync(CancellationToken cancellationToken)
-        {
-            lifetime?.ApplicationStarted.Register(() => _ = consumer.StartAsync(CancellationToken.None));
-            return lifetime is null ? consumer.StartAsync(cancellationToken) : Task.CompletedTask;
-        }
-
-        public Task StopAsync(CancellationToken cancellationToken) => consumer.StopAsync(cancellationToken);
-
-        public void Dispose() => _ = consumer.StopAsync(new CancellationToken(canceled: true));
+        ErrorQueue? errors = null;
+        return services.AddQueueConsumer<ReceivedMessage, THandler>(
+            RabbitMqConsumerOptions.Checked(options),
+            provider => new QueueSession(
+                options, errors ??= new(options, provider.GetRequiredService<CcrRuntime>().Setup.Time)),
+            (handler, message, cancel) => handler.HandleAsync(message, cancel));
     }
 }

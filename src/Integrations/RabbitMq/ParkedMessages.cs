@@ -1,3 +1,4 @@
+using Ccr.Runtime.Messaging.Consuming;
 using RabbitMQ.Client;
 
 namespace Ccr.Messaging;
@@ -72,7 +73,7 @@ internal sealed class ParkedMessages(IConnectionFactory factory, string queue, s
         catch (Exception e) when (!cancel.IsCancellationRequested)
         {
             throw new IOException(
-                $"The messages stay in {errorQueue}. {connection.Alarm ?? BrokerConnection.Describe(e)}", e);
+                $"The messages stay in {errorQueue}. {connection.Alarm ?? ErrorText.Of(e)}", e);
         }
     }
 
@@ -92,7 +93,7 @@ internal sealed class ParkedMessages(IConnectionFactory factory, string queue, s
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw new IOException(
                 $"A message cannot be moved to {origin}, which may be full or missing. It stays in {errorQueue} "
-                + $"with the later ones. {BrokerConnection.Describe(e)}", e);
+                + $"with the later ones. {ErrorText.Of(e)}", e);
         }
 
         async Task MoveToAsync(string target, BasicProperties copy)

@@ -1,3 +1,4 @@
+using Ccr.Runtime.Messaging.Consuming;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
 using RabbitMQ.Client.Exceptions;
@@ -5,7 +6,8 @@ using RabbitMQ.Client.Exceptions;
 namespace Ccr.Messaging;
 
 /// <summary>One channel that consumes a queue, and the connection for its copies. It never rejects a message.</summary>
-internal sealed class QueueSession(RabbitMqConsumerOptions options) : IAsyncDisposable
+internal sealed class QueueSession(RabbitMqConsumerOptions options, ErrorQueue errors)
+    : IQueueSession<ReceivedMessage>, IAlarmSource
 {
     private const string StreamRefusal = "The queue is a stream, and the consumer would skip all messages that arrive "
         + "while it is not subscribed. Bind a quorum queue, and consume that.";
@@ -22,46 +24,44 @@ internal sealed class QueueSession(RabbitMqConsumerOptions options) : IAsyncDisp
     private readonly CancellationTokenSource _closing = new();
     private Task _opening = Task.CompletedTask;
     private BrokerLink? _publishing;
+    private BrokerConnection? _connection;
     private IChannel? _channel;
     private Func<Subscription>? _newSubscription;
     private Subscription? _current;
 
-    /// <summary>The connection. Null until it is open.</summary>
-    public BrokerConnection? Connection { get; private set; }
+    public event Action<string?>? Alarmed;
 
-    /// <summary>Connects, without subscribing.</summary>
-    /// <param name="delivered">Gets the messages in their order.</param>
-    /// <param name="ended">Gets the reason when the broker ends the subscription. It may be called twice.</param>
-    /// <param name="alarmed">Gets each alarm that blocks the copies, and null at its end.</param>
-    /// <param name="cancel">Ends the wait for the broker.</param>
     public Task OpenAsync(
-        Action<QueueDelivery> delivered, Action<string> ended, Action<string?> alarmed, CancellationToken cancel)
+        Action<QueueDelivery<ReceivedMessage>> delivered, Action<string> lost, CancellationToken cancellationToken)
     {
-        _publishing = new(options.Factory, $"Ccr copies of {options.Queue}", alarmed);
-        return _opening = ConnectAsync(delivered, ended, cancel);
+        _publishing = new(options.Factory, $"Ccr copies of {options.Queue}", Alarmed);
+        return _opening = ConnectAsync(delivered, lost, cancellationToken);
     }
+
+    public async Task<long> CountParkedAsync(CancellationToken cancellationToken) =>
+        await errors.CountAsync(_connection!, cancellationToken).ConfigureAwait(false);
 
     /// <summary>
     /// Subscribes, and then cancels the previous subscription. In the other order an auto-delete queue would vanish.
     /// </summary>
-    public async Task SubscribeAsync(CancellationToken cancel)
+    public async Task SubscribeAsync(CancellationToken cancellationToken)
     {
         (Subscription? previous, _current) = (_current, _newSubscription!());
         try
         {
-            await _current.BeginAsync(options.Queue, cancel).ConfigureAwait(false);
+            await _current.BeginAsync(options.Queue, cancellationToken).ConfigureAwait(false);
         }
         catch (OperationInterruptedException e) when (IsOfStream(e.ShutdownReason))
         {
             throw new IOException(StreamRefusal, e);
         }
 
-        await (previous?.CancelAsync(cancel) ?? Task.CompletedTask).ConfigureAwait(false);
+        await (previous?.CancelAsync(cancellationToken) ?? Task.CompletedTask).ConfigureAwait(false);
     }
 
     /// <summary>Returns after the last delivery. The delivered messages can still be acknowledged.</summary>
-    public Task UnsubscribeAsync(CancellationToken cancel) =>
-        Interlocked.Exchange(ref _current, null)!.CancelAsync(cancel);
+    public Task UnsubscribeAsync(CancellationToken cancellationToken) =>
+        Interlocked.Exchange(ref _current, null)!.CancelAsync(cancellationToken);
 
     /// <summary>
     /// Closes the channel first. When the broker confirms that, it has received all acknowledgements.
@@ -73,18 +73,20 @@ internal sealed class QueueSession(RabbitMqConsumerOptions options) : IAsyncDisp
         Task publishing = _publishing?.DisposeAsync().AsTask() ?? Task.CompletedTask;
         await Task.Run(() => _channel?.DisposeAsync().AsTask() ?? Task.CompletedTask)
             .WaitAsync(TimeSpan.FromSeconds(2)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await Task.WhenAll(Connection?.DisposeAsync().AsTask() ?? Task.CompletedTask, publishing).ConfigureAwait(false);
+        await Task.WhenAll(_connection?.DisposeAsync().AsTask() ?? Task.CompletedTask, publishing)
+            .ConfigureAwait(false);
     }
 
     private static bool IsOfStream(ShutdownEventArgs? reason) =>
         reason is { ReplyCode: Constants.PreconditionFailed, ClassId: BasicClass, MethodId: ConsumeMethod };
 
-    private async Task ConnectAsync(Action<QueueDelivery> delivered, Action<string> ended, CancellationToken cancel)
+    private async Task ConnectAsync(
+        Action<QueueDelivery<ReceivedMessage>> delivered, Action<string> ended, CancellationToken cancel)
     {
-        Connection = await BrokerConnection.OpenAsync(options.Factory, $"Ccr consumer of {options.Queue}", cancel)
+        _connection = await BrokerConnection.OpenAsync(options.Factory, $"Ccr consumer of {options.Queue}", cancel)
             .ConfigureAwait(false);
-        IChannel channel = _channel = await Connection.CreateChannelAsync(cancel).ConfigureAwait(false);
-        DeliverySource source = new(Connection, channel, _publishing!, _closing.Token);
+        IChannel channel = _channel = await _connection.CreateChannelAsync(cancel).ConfigureAwait(false);
+        DeliverySource source = new(options.Queue, _connection, channel, _publishing!, errors, _closing.Token);
         _newSubscription = () => new Subscription(channel, ReceiveAsync, EndAsync);
 
         // After a consumer timeout RabbitMQ 4.2 closes the channel, and 4.3 cancels the subscription.

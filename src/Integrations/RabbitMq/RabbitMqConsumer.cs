@@ -1,3 +1,4 @@
+using Ccr.Runtime.Messaging.Consuming;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 
@@ -9,9 +10,7 @@ namespace Ccr.Messaging;
 /// </summary>
 public sealed class RabbitMqConsumer : IHostedService, IHealthCheck, IAsyncDisposable
 {
-    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(30), AbortTimeout = TimeSpan.FromSeconds(4);
-
-    private readonly ConsumerDriver _driver;
+    private readonly QueueConsumer<ReceivedMessage> _consumer;
 
     /// <summary>Creates a consumer for a program without a host. With a host, call AddRabbitMqConsumer.</summary>
     /// <param name="ccr">A runtime with an inbox.</param>
@@ -23,8 +22,8 @@ public sealed class RabbitMqConsumer : IHostedService, IHealthCheck, IAsyncDispo
     {
         ArgumentNullException.ThrowIfNull(ccr);
         ArgumentNullException.ThrowIfNull(options);
-        ArgumentNullException.ThrowIfNull(handle);
-        _driver = new ConsumerDriver(ccr, Checked(options), handle);
+        ErrorQueue errors = new(options, ccr.Setup.Time);
+        _consumer = new(ccr, RabbitMqConsumerOptions.Checked(options), () => new QueueSession(options, errors), handle);
     }
 
     /// <summary>
@@ -40,47 +39,22 @@ public sealed class RabbitMqConsumer : IHostedService, IHealthCheck, IAsyncDispo
         RabbitMqConsumerOptions options, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(options);
-        return new ParkedMessages(options.Factory, options.Queue, Checked(options).ErrorQueue)
+        return new ParkedMessages(options.Factory, options.Queue, RabbitMqConsumerOptions.Checked(options).ErrorQueue)
             .RequeueAsync(cancellationToken);
     }
 
     /// <summary>Begins to consume. It does not wait for the broker.</summary>
-    public Task StartAsync(CancellationToken cancellationToken)
-    {
-        _driver.Start();
-        return Task.CompletedTask;
-    }
+    public Task StartAsync(CancellationToken cancellationToken) => _consumer.StartAsync(cancellationToken);
 
     /// <summary>Finishes the delivered messages, and leaves all others in the queue.</summary>
     /// <param name="cancellationToken">Rolls the running handlers back instead.</param>
-    public async Task StopAsync(CancellationToken cancellationToken)
-    {
-        await _driver.StopAsync(isAborted: false).ConfigureAwait(false);
-        await _driver.Finished.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await _driver.StopAsync(isAborted: true).ConfigureAwait(false);
-        await _driver.Finished.WaitAsync(AbortTimeout, CancellationToken.None)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-    }
+    public Task StopAsync(CancellationToken cancellationToken) => _consumer.StopAsync(cancellationToken);
 
     /// <summary>Stops, and gives the running handlers 30 seconds. Dispose of it before its runtime.</summary>
-    public async ValueTask DisposeAsync()
-    {
-        using CancellationTokenSource timeout = new(StopTimeout);
-        await (_driver.IsAborted ? Task.CompletedTask : StopAsync(timeout.Token)).ConfigureAwait(false);
-    }
+    public ValueTask DisposeAsync() => _consumer.DisposeAsync();
 
     /// <summary>Degraded while the consumer waits, a handler hangs, or the error queue has messages.</summary>
-    public async Task<HealthCheckResult> CheckHealthAsync(
-        HealthCheckContext context, CancellationToken cancellationToken = default)
-    {
-        ConsumerStatus status = await _driver.StatusAsync(cancellationToken).ConfigureAwait(false);
-        return string.Join(' ', status.Problems().Select(one => one.Cause)) is { Length: > 0 } problems
-            ? HealthCheckResult.Degraded(problems)
-            : HealthCheckResult.Healthy();
-    }
-
-    private static RabbitMqConsumerOptions Checked(RabbitMqConsumerOptions options) =>
-        string.IsNullOrEmpty(options.ErrorQueue) || options.ErrorQueue == options.Queue
-            ? throw new ArgumentException("The error queue needs a name of its own.", nameof(options))
-            : options;
+    public Task<HealthCheckResult> CheckHealthAsync(
+        HealthCheckContext context, CancellationToken cancellationToken = default) =>
+        _consumer.CheckHealthAsync(context, cancellationToken);
 }

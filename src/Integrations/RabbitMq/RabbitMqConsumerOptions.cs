@@ -1,3 +1,4 @@
+using Ccr.Runtime.Messaging.Consuming;
 using RabbitMQ.Client;
 
 namespace Ccr.Messaging;
@@ -5,8 +6,6 @@ namespace Ccr.Messaging;
 /// <summary>What a <see cref="RabbitMqConsumer"/> reads, and how.</summary>
 public sealed class RabbitMqConsumerOptions
 {
-    private const int ConcurrencyMax = 1_000;
-
     /// <summary>Options for a queue that exists, or will.</summary>
     /// <param name="broker">An address such as amqp://user:password@host:5672/vhost, or amqps://.</param>
     /// <param name="queue">The queue's name.</param>
@@ -33,27 +32,12 @@ public sealed class RabbitMqConsumerOptions
     public string ErrorQueue { get; init; }
 
     /// <summary>How many messages are handled at once, up to 1,000. The default of 1 keeps their order.</summary>
-    public int Concurrency
-    {
-        get;
-        init
-        {
-            ArgumentOutOfRangeException.ThrowIfLessThan(value, 1);
-            ArgumentOutOfRangeException.ThrowIfGreaterThan(value, ConcurrencyMax);
-            field = value;
-        }
-    } = 1;
+    public int Concurrency { get; init => field = QueueConsumerOptions.CheckedConcurrency(value); } =
+        QueueConsumerOptions.ConcurrencyDefault;
 
     /// <summary>How often a handler may fail before its message goes to the error queue. The default is 5.</summary>
-    public int AttemptsMax
-    {
-        get;
-        init
-        {
-            ArgumentOutOfRangeException.ThrowIfLessThan(value, 1);
-            field = value;
-        }
-    } = 5;
+    public int AttemptsMax { get; init => field = QueueConsumerOptions.CheckedAttempts(value); } =
+        QueueConsumerOptions.AttemptsDefault;
 
     /// <summary>The isolation level and the timeout of the handler's transaction.</summary>
     public CcrRunOptions? RunOptions { get; init; }
@@ -62,4 +46,17 @@ public sealed class RabbitMqConsumerOptions
     public Func<ReceivedMessage, string?>? IdOf { get; init; }
 
     internal IConnectionFactory Factory { get; }
+
+    /// <summary>Checks the options, and returns those that every broker has.</summary>
+    internal static QueueConsumerOptions Checked(RabbitMqConsumerOptions options) =>
+        string.IsNullOrEmpty(options.ErrorQueue) || options.ErrorQueue == options.Queue
+            ? throw new ArgumentException("The error queue needs a name of its own.", nameof(options))
+            : new(options.Queue)
+            {
+                Name = options.Name,
+                ErrorQueue = options.ErrorQueue,
+                Concurrency = options.Concurrency,
+                AttemptsMax = options.AttemptsMax,
+                RunOptions = options.RunOptions,
+            };
 }

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using Ccr.Resources.Xa;
+using Ccr.Runtime.Messaging.Consuming;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
 
@@ -68,7 +69,7 @@ public sealed class RabbitMqSender : IMessageSender, IAsyncDisposable, IDisposab
             }
 
             cancellationToken.ThrowIfCancellationRequested();
-            throw new IOException(BrokerConnection.Describe(e), e); // an outage, which counts against no message
+            throw new IOException(ErrorText.Of(e), e); // an outage, which counts against no message
         }
     }
 
@@ -177,7 +178,7 @@ public sealed class RabbitMqSender : IMessageSender, IAsyncDisposable, IDisposab
             }
 
             (string exchange, string key) = RouteOf(message);
-            using Activity? span = AmqpMessages.StartSending(message);
+            using Activity? span = MessageSpans.StartSending(message);
             RejectedMessage? rejected = null;
 
             // Up to 4.1, RabbitMQ returns a mandatory direct reply even if it has delivered that reply.

@@ -5,6 +5,7 @@ using Ccr.Client;
 using Ccr.Demo.Messages;
 using Ccr.Messaging;
 using Ccr.Protocol.Messages;
+using Ccr.Runtime.Messaging.Consuming;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -88,7 +89,7 @@ public sealed class RabbitMqConsumerTests(SharedBroker shared) : Shop, IAsyncLif
         await UntilAsync(() => Task.FromResult(!_calls.IsEmpty));
 
         Task stop = Application.Services.GetServices<IHostedService>()
-            .Single(one => one.GetType().Assembly == typeof(RabbitMqConsumer).Assembly).StopAsync(default);
+            .Single(one => one.GetType().DeclaringType == typeof(QueueConsumerExtensions)).StopAsync(default);
         release.SetResult();
         await stop;
 

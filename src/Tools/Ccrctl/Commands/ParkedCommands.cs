@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Ccr.Ccrctl.Store;
 using Ccr.Messaging;
+using Ccr.Runtime.Messaging.Consuming;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
 
@@ -78,7 +79,7 @@ internal sealed class ParkedCommands(CommandContext context)
         {
             throw new CommandFailedException(
                 e is OperationInterruptedException ? ExitCodes.Refused : ExitCodes.Unreachable,
-                $"The request to RabbitMQ has failed: {BrokerConnection.Describe(e)}", e);
+                $"The request to RabbitMQ has failed: {ErrorText.Of(e)}", e);
         }
     }
 

@@ -1,52 +1,55 @@
 using System.Diagnostics.CodeAnalysis;
 using Ccr.Client;
+using Ccr.Messaging;
 using Ccr.Protocol;
 using Microsoft.Extensions.Logging;
 
-namespace Ccr.Messaging;
+namespace Ccr.Runtime.Messaging.Consuming;
 
 /// <summary>Runs a <see cref="ConsumerMachine"/>: it reports events under one lock, and starts the steps.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "The token sources have no timer and no wait handle.")]
-internal sealed partial class ConsumerDriver : IConsumerSource
+internal sealed partial class ConsumerDriver<TMessage> : IConsumerSource
 {
     /// <summary>How long a health check waits for the first subscription, and for the broker's response.</summary>
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(3);
 
     private readonly Lock _lock = new();
     private readonly CcrRuntime _ccr;
-    private readonly RabbitMqConsumerOptions _options;
-    private readonly Func<ReceivedMessage, CancellationToken, Task> _handle;
+    private readonly QueueConsumerOptions _options;
+    private readonly Func<IQueueSession<TMessage>> _createSession;
+    private readonly Func<TMessage, CancellationToken, Task> _handle;
     private readonly ConsumerMachine _machine;
     private readonly InboxRun _run;
-    private readonly ErrorQueue _errors;
     private readonly CancellationTokenSource _stopping = new(), _aborting = new();
     private readonly TaskCompletionSource _hasTried = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _finished = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly List<string> _hung = [];
     private ITimer? _timer;
-    private volatile QueueSession? _session;
+    private volatile IQueueSession<TMessage>? _session;
     private long _wakeAtMs = long.MaxValue;
     private long? _waitingSinceMs;
 
     /// <summary>The last count of the error queue. Its messages stay a problem while they cannot be counted.</summary>
-    private volatile uint _parked;
+    private long _parked;
 
     public ConsumerDriver(
-        CcrRuntime ccr, RabbitMqConsumerOptions options, Func<ReceivedMessage, CancellationToken, Task> handle)
+        CcrRuntime ccr, QueueConsumerOptions options, Func<IQueueSession<TMessage>> createSession,
+        Func<TMessage, CancellationToken, Task> handle)
     {
-        (_ccr, _options, _handle) = (ccr, options, handle);
+        (_ccr, _options, _createSession, _handle) = (ccr, options, createSession, handle);
         _run = new InboxRun(ccr, options.Name, options.RunOptions);
         _machine = new ConsumerMachine(options.Concurrency, options.AttemptsMax);
-        _errors = new ErrorQueue(options, ccr.Setup.Time);
     }
 
     public Task Finished => _finished.Task;
 
     public bool IsAborted => _aborting.IsCancellationRequested;
 
+    public TimeProvider Time => _ccr.Setup.Time;
+
     private ILogger Logger => _ccr.Setup.Logger;
 
-    private long NowMs => _ccr.Setup.Time.NowMs();
+    private long NowMs => Time.NowMs();
 
     public void Start()
     {
@@ -59,7 +62,7 @@ internal sealed partial class ConsumerDriver : IConsumerSource
 
             using (ExecutionContext.IsFlowSuppressed() ? null : (IDisposable)ExecutionContext.SuppressFlow())
             {
-                _timer = _ccr.Setup.Time.CreateTimer(
+                _timer = Time.CreateTimer(
                     _ => Notify(_ => _wakeAtMs = long.MaxValue), null, Timeout.InfiniteTimeSpan,
                     Timeout.InfiniteTimeSpan);
             }
@@ -76,18 +79,25 @@ internal sealed partial class ConsumerDriver : IConsumerSource
         Notify(machine => machine.Stop(isAborted));
         _ccr.Consumers.Remove(this);
         await _stopping.CancelAsync().ConfigureAwait(false);
-        await (isAborted ? _aborting.CancelAsync() : Task.CompletedTask).ConfigureAwait(false);
+        if (isAborted)
+        {
+            await _aborting.CancelAsync().ConfigureAwait(false);
+        }
     }
 
     public async Task<ConsumerStatus> StatusAsync(CancellationToken cancellation)
     {
-        await (_timer is null ? Task.CompletedTask : _hasTried.Task).WaitAsync(CheckTimeout, cancellation)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (_timer is not null)
+        {
+            await _hasTried.Task.WaitAsync(CheckTimeout, Time, cancellation)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
         ConsumerStatus status;
-        BrokerConnection? connection;
+        IQueueSession<TMessage>? session;
         lock (_lock)
         {
-            connection = _machine.IsSubscribed ? _session!.Connection : null;
+            session = _machine.IsSubscribed ? _session : null;
             status = new(_options.Queue, _options.ErrorQueue)
             {
                 IsSubscribed = _machine.IsSubscribed,
@@ -101,15 +111,15 @@ internal sealed partial class ConsumerDriver : IConsumerSource
 
         try
         {
-            return connection is null ? status : status with
+            return session is null ? status : status with
             {
-                Parked = _parked = await _errors.CountAsync(connection, cancellation)
-                    .WaitAsync(CheckTimeout, cancellation).ConfigureAwait(false),
+                Parked = _parked = await session.CountParkedAsync(cancellation)
+                    .WaitAsync(CheckTimeout, Time, cancellation).ConfigureAwait(false),
             };
         }
         catch (Exception e) when (!cancellation.IsCancellationRequested)
         {
-            return status with { WhyNotCounted = BrokerConnection.Describe(e) };
+            return status with { WhyNotCounted = ErrorText.Of(e) };
         }
     }
 
@@ -165,7 +175,10 @@ internal sealed partial class ConsumerDriver : IConsumerSource
             why = _machine.WhyWaiting;
             hasChanged = (why is null) != (_waitingSinceMs is null);
             _waitingSinceMs = why is null ? null : _waitingSinceMs ?? nowMs;
-            _ = (why is not null || _machine.IsSubscribed) && _hasTried.TrySetResult();
+            if (why is not null || _machine.IsSubscribed)
+            {
+                _hasTried.TrySetResult();
+            }
         }
 
         if (hasChanged && !_stopping.IsCancellationRequested)

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 
-namespace Ccr.Messaging;
+namespace Ccr.Runtime.Messaging.Consuming;
 
 /// <summary>The log events of a consumer.</summary>
 internal static partial class ConsumerLog
