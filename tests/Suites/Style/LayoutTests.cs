@@ -15,7 +15,7 @@ public sealed partial class LayoutTests
         ["Databases"], ["Cluster"], ["Runtime"], ["Artemis"],
         ["Integrations/Analyzers", "Integrations/Http", "Integrations/EntityFrameworkCore"],
         ["Integrations/Grpc", "Integrations/Ccr", "Integrations/Etcd", "Integrations/Testing"],
-        ["Integrations/Cap", "Integrations/RabbitMq", "Integrations/Wolverine"],
+        ["Integrations/Cap", "Integrations/Nats", "Integrations/RabbitMq", "Integrations/Wolverine"],
         ["Tools/Asn1", "Tools/Endpoints", "Tools/Hosting"],
         ["Tools/Ccrctl", "Tools/Files", "Tools/Location", "Tools/Manager"],
         ["Tools/Node", "Tools/Sidecar"],

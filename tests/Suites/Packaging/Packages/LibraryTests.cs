@@ -5,7 +5,7 @@ namespace Ccr.Packages;
 public sealed class LibraryTests : IDisposable
 {
     private const string Named = "Ccr.Client Ccr.Http Ccr.Grpc Ccr.Manager Ccr.Databases Ccr.Files Ccr.Artemis "
-        + "Ccr.Runtime Ccr.EntityFrameworkCore Ccr.Etcd";
+        + "Ccr.Runtime Ccr.EntityFrameworkCore Ccr.Etcd Ccr.Nats";
 
     private const string Program = """
         using System.Reflection;

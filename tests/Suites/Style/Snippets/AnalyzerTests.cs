@@ -47,14 +47,16 @@ public sealed class AnalyzerTests
         Assert.Equal(rule, string.Join(' ', (await UserCode.WarningsOfAsync(code)).Select(found => found.Id)));
     }
 
-    [Fact]
-    public async Task The_handler_of_a_consumer_is_work()
+    [Theory]
+    [InlineData("IRabbitMqHandler", "ReceivedMessage")]
+    [InlineData("Ccr.Nats.INatsHandler", "Ccr.Nats.NatsMessage")]
+    public async Task The_handler_of_a_consumer_is_work(string handler, string message)
     {
         Compilation code = UserCode.Compile($$"""
             using Ccr; using Ccr.Messaging; using Dapper; using Npgsql;
-            class Billing(NpgsqlConnection injected, ICcrOutbox outbox) : IRabbitMqHandler
+            class Billing(NpgsqlConnection injected, ICcrOutbox outbox) : {{handler}}
             {
-                public async Task HandleAsync(ReceivedMessage message, CancellationToken cancel)
+                public async Task HandleAsync({{message}} message, CancellationToken cancel)
                 {
                     await injected{{Insert}};
                     _ = outbox.SendAsync("invoices", message.Body);
