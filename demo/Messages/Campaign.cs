@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Text.Json;
 using Ccr.Messaging;
 using Ccr.TestSupport;
-using RabbitMQ.Client;
 
 namespace Ccr.Demo.Messages;
 
@@ -19,7 +18,7 @@ public enum Victim
 /// <param name="broker">Its queues are replaced.</param>
 /// <param name="product">The kind of both database servers.</param>
 /// <param name="say">Gets a line for each step.</param>
-public sealed class Campaign(RabbitMqBroker broker, Product product, Action<string> say)
+public sealed class Campaign(ICampaignBroker broker, Product product, Action<string> say)
 {
     private const int HandledBeforeKill = 20;
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(4), Poll = TimeSpan.FromMilliseconds(20);
@@ -46,9 +45,8 @@ public sealed class Campaign(RabbitMqBroker broker, Product product, Action<stri
         await using ShopDatabase orders = _orders = await ShopDatabase.StartNewAsync(product);
         await using ShopDatabase stock = _stock =
             await (IsSmall ? orders.AddAsync("stock") : ShopDatabase.StartNewAsync(product));
-        await Queues.CreateAsync(broker.Address, Queues.Orders, Queues.Replies);
-        await using IConnection listener = await Queues.ConnectAsync(broker.Address);
-        await Queues.ConsumeAsync<Reply>(listener, Queues.Replies, ReceiveAsync);
+        await broker.CreateQueuesAsync();
+        await using IAsyncDisposable listener = await broker.ListenAsync(ReceiveAsync);
         (_logs, _cancellation) = (Directory.CreateTempSubdirectory("ccr-workers-").FullName, cancellation);
         try
         {
@@ -60,7 +58,7 @@ public sealed class Campaign(RabbitMqBroker broker, Product product, Action<stri
             }
 
             await SendUntilBusyAsync();
-            return await FinishAsync(listener);
+            return await FinishAsync();
         }
         finally
         {
@@ -88,7 +86,7 @@ public sealed class Campaign(RabbitMqBroker broker, Product product, Action<stri
         else if (victim == Victim.Broker)
         {
             await broker.KillAsync();
-            say("Killed RabbitMQ. Starting it again.");
+            say($"Killed {broker.Name}. Starting it again.");
             await broker.StartAsync();
         }
         else
@@ -128,9 +126,7 @@ public sealed class Campaign(RabbitMqBroker broker, Product product, Action<stri
                    Headers = new Dictionary<string, string> { ["content-type"] = "application/json" },
                },
         ];
-        await using RabbitMqSender customers = new(broker.Address);
-        await UntilAsync(
-            "RabbitMQ takes the orders", async () => await customers.SendAsync(messages, _cancellation) is []);
+        await UntilAsync($"{broker.Name} takes the orders", () => broker.SendAsync(messages, _cancellation));
         await UntilAsync("the workers handle orders", async () =>
             (await _stock.TryQueryAsync($"SELECT id FROM sales WHERE id > {before}"))?.Count >= HandledBeforeKill);
         say($"{_sent.Count} orders were sent, and {_replies.Count} replies have arrived.");
@@ -144,16 +140,15 @@ public sealed class Campaign(RabbitMqBroker broker, Product product, Action<stri
         _replies.Enqueue((reply.Id, messageId, found.Any(rows => rows is [])));
     }
 
-    private async Task<Tally> FinishAsync(IConnection listener)
+    private async Task<Tally> FinishAsync()
     {
         HashSet<int> accepted = [.. _sent.Where(order => !order.IsDeclined).Select(order => order.Id)];
         await UntilAsync("all orders are handled", async () =>
             accepted.IsSubsetOf(await _stock.TryQueryAsync("SELECT id FROM sales") ?? []));
         await UntilAsync(
             "all replies arrive", () => Task.FromResult(accepted.IsSubsetOf(_replies.Select(reply => reply.Order))));
-        await using IChannel channel = await listener.CreateChannelAsync();
         await UntilAsync("the queues are empty, and nothing is prepared", async () =>
-            await channel.MessageCountAsync(Queues.Orders) + await channel.MessageCountAsync(Queues.Replies) == 0
+            await broker.CountAsync(Queues.Orders) + await broker.CountAsync(Queues.Replies) == 0
             && await _orders.TryCountPreparedAsync() + await _stock.TryCountPreparedAsync() == 0);
 
         HashSet<int> wrong = [];

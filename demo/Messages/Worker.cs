@@ -9,7 +9,7 @@ namespace Ccr.Demo.Messages;
 /// <param name="Product">The kind of both databases.</param>
 /// <param name="Orders">The connection string of the database that also has the inbox and the outbox.</param>
 /// <param name="Stock">That of the other database.</param>
-/// <param name="Broker">RabbitMQ's address.</param>
+/// <param name="Broker">The broker's address.</param>
 public sealed record Worker(Product Product, string Orders, string Stock, Uri Broker)
 {
     public const string Ready = "The worker is ready.";
@@ -24,6 +24,15 @@ public sealed record Worker(Product Product, string Orders, string Stock, Uri Br
     {
         await (await ccr.OpenAsync("orders")).ExecuteAsync("INSERT INTO sales VALUES (@id)", new { id });
         await (await ccr.OpenAsync("stock")).ExecuteAsync("INSERT INTO sales VALUES (@id)", new { id });
+    }
+
+    /// <summary>Handles one order, in the consumer's transaction.</summary>
+    public static async Task HandleAsync(CcrRuntime ccr, ReadOnlyMemory<byte> body, Func<Reply, Task> send)
+    {
+        Order order = JsonSerializer.Deserialize<Order>(body.Span, JsonSerializerOptions.Web)!;
+        await WriteAsync(ccr, order.Id);
+        await send(new Reply(order.Id));
+        order.ThrowIfDeclined(); // rolls back, and moves the order to the error queue
     }
 
     /// <summary>Returns when the process that started this one has ended.</summary>
@@ -44,11 +53,17 @@ public sealed record Worker(Product Product, string Orders, string Stock, Uri Br
 
     public async Task RunAsync()
     {
-        using ILoggerFactory loggers = LoggerFactory.Create(logging => logging.AddSimpleConsole());
         await using RabbitMqSender sender = new(Broker);
+        await RunAsync(sender, ConsumeAsync);
+    }
+
+    /// <summary>Runs Ccr with an inbox and an outbox, while a consumer handles orders.</summary>
+    public async Task RunAsync(IMessageSender sender, Func<CcrRuntime, Func<Reply, Task>, Task> consume)
+    {
+        using ILoggerFactory loggers = LoggerFactory.Create(logging => logging.AddSimpleConsole());
         await using CcrRuntime ccr = await CcrRuntime.StartAsync(
             builder => AddDatabases(builder).AddInbox("orders").AddOutbox("orders", sender).UseLoggerFactory(loggers));
-        await ConsumeAsync(ccr, reply => ccr.Outbox.SendAsync(
+        await consume(ccr, reply => ccr.Outbox.SendAsync(
             Queues.Replies, JsonSerializer.SerializeToUtf8Bytes(reply), key: $"customer-{reply.Id % 40}").AsTask());
     }
 
@@ -57,13 +72,7 @@ public sealed record Worker(Product Product, string Orders, string Stock, Uri Br
     {
         RabbitMqConsumerOptions options =
             new(Broker, Queues.Orders) { Name = "shop", Concurrency = 4, AttemptsMax = 1 };
-        await using RabbitMqConsumer consumer = new(ccr, options, async (message, _) =>
-        {
-            Order order = JsonSerializer.Deserialize<Order>(message.Body.Span, JsonSerializerOptions.Web)!;
-            await WriteAsync(ccr, order.Id);
-            await send(new Reply(order.Id));
-            order.ThrowIfDeclined(); // rolls back, and moves the order to the error queue
-        });
+        await using RabbitMqConsumer consumer = new(ccr, options, (message, _) => HandleAsync(ccr, message.Body, send));
         await consumer.StartAsync(CancellationToken.None);
         await ServeAsync();
     }

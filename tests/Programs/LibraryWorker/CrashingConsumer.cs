@@ -1,8 +1,7 @@
 using System.Data.Common;
 using System.Diagnostics;
-using Ccr.Messaging;
+using Ccr.LibraryWorker.Brokers;
 using Ccr.TestSupport;
-using RabbitMQ.Client;
 
 namespace Ccr.LibraryWorker;
 
@@ -16,20 +15,18 @@ internal static class CrashingConsumer
     {
         await using CcrRuntime ccr =
             await CcrRuntime.StartAsync(ccr => ccr.UseLog(log).AddPostgreSql("orders", database).AddInbox("orders"));
-        await using RabbitMqConsumer consumer = new(
-            ccr, new(broker, queue) { Concurrency = 4 }, (message, cancel) => HandleAsync(ccr, message, cancel));
-        await consumer.StartAsync(CancellationToken.None);
-        await using IConnection connection = await new ConnectionFactory { Uri = broker }.CreateConnectionAsync();
-        await using IChannel channel = await connection.CreateChannelAsync();
-        string parked = $"The error queue {queue}.error has messages: 1.";
+        TestQueue source = broker.Scheme == "nats" ? new NatsQueue(broker, queue) : new RabbitQueue(broker, queue);
+        await using TestConsumer consumer = source.CreateConsumer(
+            ccr, new() { Concurrency = 4 }, (message, cancel) => HandleAsync(ccr, message, cancel));
+        await consumer.StartAsync();
+        string parked = $"Degraded The error queue {source.ErrorQueue} has messages: 1.";
         await Until.TrueAsync(
-            async () => (await consumer.CheckHealthAsync(new())).Description == parked
-                && await channel.MessageCountAsync(queue) == 0,
+            async () => await consumer.HealthAsync() == parked && await source.CountAsync() == 0,
             "the queue is empty", 120_000);
     }
 
     /// <summary>The other messages take longer, so each crash also ends those that run beside the poison.</summary>
-    private static async Task HandleAsync(CcrRuntime ccr, ReceivedMessage message, CancellationToken cancel)
+    private static async Task HandleAsync(CcrRuntime ccr, TestMessage message, CancellationToken cancel)
     {
         await using DbCommand work = (await ccr.OpenAsync("orders", cancel)).CreateCommand();
         work.CommandText = message.Id == "poison" ? "SELECT pg_sleep(0.1)" : "SELECT pg_sleep(0.4)";

@@ -1,3 +1,4 @@
+using Ccr.LibraryWorker.Brokers;
 using Ccr.Messaging;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RabbitMQ.Client;
@@ -9,8 +10,6 @@ namespace Ccr.Brokers.Tests;
 [Trait("Category", "Long")]
 public sealed class DeliveryLimitTests(SharedBroker shared) : ConsumerShop(shared)
 {
-    private const int Copied = 1614;
-
     [Theory]
     [InlineData(1)]
     [InlineData(4)]
@@ -51,22 +50,8 @@ public sealed class DeliveryLimitTests(SharedBroker shared) : ConsumerShop(share
     public async Task Stops_at_any_moment_lose_nothing_and_keep_the_order(int concurrency)
     {
         await LimitAsync(1);
-        await PublishAsync(Ids(200));
-        for (int start = 0; start < 12; start++)
-        {
-            string before = await SoldAsync();
-            await using RabbitMqConsumer consumer =
-                await ConsumeAsync(new(Broker.Address, Queue) { Concurrency = concurrency });
-            await (start % 3 == 0
-                ? UntilAsync(async () => await SoldAsync() != before || before.Split(' ').Length == 200)
-                : consumer.CheckHealthAsync(new()));
-        }
 
-        await ConsumeAsync();
-
-        await UntilSoldAsync(200);
-        Assert.Empty(Seen.Values(Copied, "MessageId"));
-        Assert.True(concurrency > 1 || await SoldAsync() == string.Join(' ', Ids(200)));
+        await AssertStopsLoseNothingAsync(new RabbitQueue(Broker.Address, Queue), concurrency);
     }
 
     [Theory]
@@ -153,6 +138,18 @@ public sealed class DeliveryLimitTests(SharedBroker shared) : ConsumerShop(share
     }
 
     /// <summary>Takes the first message, and lets it go back to the queue.</summary>
+    [Theory]
+    [InlineData("quorum", 1)]
+    [InlineData("classic", null)]
+    public async Task A_message_that_ends_the_process_is_parked_alone_after_five_crashes(string type, int? limit)
+    {
+        Dictionary<string, object?> arguments = new() { ["x-queue-type"] = type };
+        _ = limit is null || arguments.TryAdd("x-delivery-limit", limit);
+        await ReplaceQueueAsync(Queue, arguments);
+
+        await AssertPoisonIsParkedAloneAsync(new RabbitQueue(Broker.Address, Queue));
+    }
+
     private async Task ReturnAsync(Func<Task>? meanwhile = null)
     {
         TaskCompletionSource entered = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -1,8 +1,10 @@
+using Ccr.Brokers.Tests.JetStream;
+using Ccr.Brokers.Tests.Support;
 using Ccr.Demo.Messages;
 
 namespace Ccr.Brokers.Tests;
 
-/// <summary>Orders arrive by RabbitMQ, change two databases and send a reply, while processes are killed.</summary>
+/// <summary>Orders arrive by a broker, change two databases and send a reply, while processes are killed.</summary>
 [Collection(nameof(SharedBroker))]
 [Trait("Category", "Long")]
 public sealed class KillTests(SharedBroker shared, ITestOutputHelper output)
@@ -13,9 +15,26 @@ public sealed class KillTests(SharedBroker shared, ITestOutputHelper output)
     [InlineData(Product.MariaDb, Victim.OrdersServer)]
     public async Task Each_order_takes_effect_once_and_its_reply_follows_its_data(Product product, Victim server)
     {
-        Campaign campaign = new(await shared.GetAsync(), product, output.WriteLine) { IsSmall = true };
+        Campaign campaign = new(await RabbitMqAsync(), product, output.WriteLine) { IsSmall = true };
 
         Tally tally = await campaign.RunAsync([Victim.Worker, server]);
+
+        Assert.True(tally.Holds, $"{tally}");
+    }
+
+    [Fact]
+    [Needs(NatsBroker.Program)]
+    public async Task With_NATS_each_order_takes_effect_once_and_its_reply_follows_its_data()
+    {
+        await using NatsBroker server = await NatsBroker.StartNewAsync();
+        Campaign campaign = new(new NatsCampaignBroker(server), Product.PostgreSql, output.WriteLine)
+        {
+            WorkerCommand = [.. SalesShop.WorkerCommand, "nats"],
+            IsSmall = true,
+        };
+
+        Tally tally =
+            await campaign.RunAsync([Victim.Worker, Victim.Broker, Victim.OrdersServer, Victim.Broker, Victim.Worker]);
 
         Assert.True(tally.Holds, $"{tally}");
     }
@@ -37,9 +56,9 @@ public sealed class KillTests(SharedBroker shared, ITestOutputHelper output)
     [InlineData("wolverine")]
     public async Task With_a_library_each_order_takes_effect_once_and_its_reply_arrives(string library)
     {
-        Campaign campaign = new(await shared.GetAsync(), Product.PostgreSql, output.WriteLine)
+        Campaign campaign = new(await RabbitMqAsync(), Product.PostgreSql, output.WriteLine)
         {
-            WorkerCommand = ["dotnet", Path.Combine(AppContext.BaseDirectory, "Ccr.LibraryWorker.dll"), library],
+            WorkerCommand = [.. SalesShop.WorkerCommand, library],
             WorkerCount = 1,
             IsSmall = true,
         };
@@ -48,4 +67,6 @@ public sealed class KillTests(SharedBroker shared, ITestOutputHelper output)
 
         Assert.True((tally with { Early = 0 }).Holds, $"{tally}");
     }
+
+    private async Task<RabbitMqCampaignBroker> RabbitMqAsync() => new(await shared.GetAsync());
 }

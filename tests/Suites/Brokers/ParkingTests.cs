@@ -9,8 +9,6 @@ namespace Ccr.Brokers.Tests;
 [Trait("Category", "Long")]
 public sealed class ParkingTests(SharedBroker shared) : ConsumerShop(shared)
 {
-    private const int Parked = 1613;
-
     [Theory]
     [InlineData(0, false)]
     [InlineData(1_500, true)]
@@ -73,16 +71,5 @@ public sealed class ParkingTests(SharedBroker shared) : ConsumerShop(shared)
         await consumer.StopAsync(default);
         Assert.Equal(0u, (await LookAtAsync(Queue)).MessageCount);
         Assert.Equal(30u, (await LookAtAsync(ErrorQueue)).MessageCount);
-    }
-
-    [Fact]
-    public async Task Messages_that_pause_between_their_attempts_let_the_others_pass()
-    {
-        await PublishAsync("a", "b", "c", "d", "1");
-
-        await ConsumeAsync(new(Broker.Address, Queue) { Concurrency = 2, AttemptsMax = 1_000 });
-
-        await UntilSoldAsync(1);
-        Assert.Empty(Seen.Values(Parked, "MessageId"));
     }
 }

@@ -1,4 +1,3 @@
-using System.Text;
 using Ccr.Demo.Messages;
 using Ccr.Messaging;
 using RabbitMQ.Client;
@@ -13,48 +12,15 @@ public sealed class RequeueTests(SharedBroker shared) : ConsumerShop(shared)
     private RabbitMqConsumerOptions Options => new(Broker.Address, Queue) { AttemptsMax = 1 };
 
     [Fact]
-    public async Task Calls_that_lose_their_connection_lose_no_message()
-    {
-        const int Messages = 100;
-        Assert.Equal(0, await RabbitMqConsumer.RequeueParkedAsync(Options));
-        await ParkAsync(Messages);
-        using TcpProxy gate = new(Broker.Address.Port);
-        for (int cut = 1; cut <= 3; cut++)
-        {
-            Task call = RabbitMqConsumer.RequeueParkedAsync(
-                new(new UriBuilder(Broker.Address) { Port = gate.Port }.Uri, Queue));
-            await UntilAsync(async () => call.IsCompleted || (await LookAtAsync(Queue)).MessageCount >= 5 * cut);
-            gate.Shut();
-            await Task.WhenAny(call);
-            gate.Open();
-        }
-
-        await ConsumeAsync();
-
-        // The broker may notice the last cut late.
-        await UntilAsync(async () => await RabbitMqConsumer.RequeueParkedAsync(Options) == 0
-            && (await SoldAsync()).Split(' ').Length >= Messages);
-        Assert.Equal(Ids(Messages).Order(), (await SoldAsync()).Split(' ').Order());
-    }
-
-    [Fact]
-    public async Task A_message_returns_to_its_own_queue_once_for_each_call()
+    public async Task A_message_returns_to_the_queue_that_has_parked_it()
     {
         await ParkAsync(3);
-        List<ReceivedMessage> seen = [];
-        await ConsumeAsync(Options, (message, _) =>
-        {
-            seen.Add(message);
-            throw new FormatException();
-        });
+        await ConsumeAsync();
 
         int moved = await RabbitMqConsumer.RequeueParkedAsync(new(Broker.Address, "other") { ErrorQueue = ErrorQueue });
 
-        await UntilLoggedAsync(1613, 6);
-        Assert.Equal(3, moved);
-        Assert.Equal(Ids(3), seen.Select(one => one.Id));
-        Assert.Equal(Ids(3), seen.Select(one => Encoding.UTF8.GetString(one.Body.Span)));
-        Assert.All(seen, one => Assert.Equal((Queue, false), (one.RoutingKey, one.Headers.ContainsKey("ccr-error"))));
+        await UntilSoldAsync(3);
+        Assert.Equal((3, "1 2 3"), (moved, await SoldAsync()));
     }
 
     [Fact]

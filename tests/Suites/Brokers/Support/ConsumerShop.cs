@@ -1,15 +1,13 @@
-using System.Globalization;
-using System.Text;
+using Ccr.Brokers.Tests.Support;
 using Ccr.Demo.Messages;
+using Ccr.LibraryWorker.Brokers;
 using Ccr.Messaging;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using RabbitMQ.Client;
 
 namespace Ccr.Brokers.Tests;
 
 /// <summary>A shop with an inbox and a quorum queue of its own. Each test starts its consumers itself.</summary>
-public abstract class ConsumerShop(SharedBroker shared) : Shop, IAsyncLifetime
+public abstract class ConsumerShop(SharedBroker shared) : SalesShop, IAsyncLifetime
 {
     private readonly List<RabbitMqConsumer> _consumers = [];
 
@@ -36,11 +34,6 @@ public abstract class ConsumerShop(SharedBroker shared) : Shop, IAsyncLifetime
         await DisposeAsync();
     }
 
-    protected static string[] Ids(int count) => [.. Enumerable.Range(1, count).Select(id => $"{id}")];
-
-    protected override void Configure(IHostApplicationBuilder builder) =>
-        builder.Services.AddCcr(ccr => ccr.AddInbox("orders"));
-
     /// <summary>By default its handler sells the message's ID.</summary>
     protected async Task<RabbitMqConsumer> ConsumeAsync(
         RabbitMqConsumerOptions? options = null, Func<ReceivedMessage, CancellationToken, Task>? handle = null)
@@ -52,25 +45,9 @@ public abstract class ConsumerShop(SharedBroker shared) : Shop, IAsyncLifetime
         return consumer;
     }
 
-    protected Task SellAsync(ReceivedMessage message) =>
-        SellAsync("stock", int.Parse(message.Id, CultureInfo.InvariantCulture));
+    protected Task SellAsync(ReceivedMessage message) => SellAsync(message.Id);
 
-    /// <summary>The sold IDs, in the order of their rows.</summary>
-    protected async Task<string> SoldAsync() =>
-        await Server.ScalarAsync("SELECT coalesce(string_agg(id::text, ' ' ORDER BY ctid), '') FROM sales", "stock");
-
-    protected Task UntilSoldAsync(int count) =>
-        UntilAsync(async () => await Server.ScalarAsync("SELECT count(*) FROM sales", "stock") == $"{count}");
-
-    protected async Task PublishAsync(params string[] ids)
-    {
-        await using IChannel channel = await Connection.CreateChannelAsync(new(true, true));
-        foreach (string id in ids)
-        {
-            await channel.BasicPublishAsync(
-                "", Queue, true, new BasicProperties { MessageId = id }, Encoding.UTF8.GetBytes(id));
-        }
-    }
+    protected Task PublishAsync(params string[] ids) => new RabbitQueue(Broker.Address, Queue).PublishAsync(ids);
 
     protected async Task<QueueDeclareOk> LookAtAsync(string queue)
     {
@@ -84,7 +61,4 @@ public abstract class ConsumerShop(SharedBroker shared) : Shop, IAsyncLifetime
         await channel.QueueDeleteAsync(queue);
         await channel.QueueDeclareAsync(queue, durable: true, exclusive: false, autoDelete: false, arguments);
     }
-
-    protected Task UntilLoggedAsync(int id, int count = 1) =>
-        UntilAsync(() => Task.FromResult(Seen.Values(id, "Queue").Length >= count));
 }

@@ -1,25 +1,19 @@
-using Ccr.Messaging;
+using Ccr.LibraryWorker.Brokers;
 using Dapper;
 using Microsoft.EntityFrameworkCore;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
-using RabbitMQ.Client;
 
-namespace Ccr.Brokers.Tests;
+namespace Ccr.Brokers.Tests.Contract;
 
 /// <summary>The consumer tells bad messages from outages, with a real broker and real databases.</summary>
-[Collection(nameof(SharedBroker))]
-[Trait("Category", "Long")]
-public sealed class ConsumerFaultTests(SharedBroker shared) : ConsumerShop(shared)
+public abstract class FaultContract(IQueueSource source) : QueueShop(source)
 {
-    private const int Waits = 1610, Parked = 1613, Copied = 1614, Hung = 1616;
-
     [Fact]
     public async Task A_slow_query_that_EF_Core_would_retry_counts_against_its_message()
     {
         await PublishAsync("1", "2");
 
         await ConsumeAsync(
-            new(Broker.Address, Queue) { AttemptsMax = 1, RunOptions = new() { RetryTimeout = TimeSpan.Zero } },
+            new() { AttemptsMax = 1, RunOptions = new() { RetryTimeout = TimeSpan.Zero } },
             async (message, cancel) =>
             {
                 await using DbContext stock = new(new DbContextOptionsBuilder()
@@ -42,7 +36,7 @@ public sealed class ConsumerFaultTests(SharedBroker shared) : ConsumerShop(share
         await PublishAsync("1");
 
         await ConsumeAsync(
-            new(Broker.Address, Queue) { AttemptsMax = 1 },
+            new() { AttemptsMax = 1 },
             (message, _) => ++runs <= 10 ? throw new DbUpdateConcurrencyException() : SellAsync(message));
 
         await UntilSoldAsync(1);
@@ -57,7 +51,7 @@ public sealed class ConsumerFaultTests(SharedBroker shared) : ConsumerShop(share
         await PublishAsync(Ids(15));
         for (int start = 1; start <= 25; start++)
         {
-            await using RabbitMqConsumer consumer = await ConsumeAsync(new(Broker.Address, Queue) { AttemptsMax = 1 });
+            await using TestConsumer consumer = await ConsumeAsync(new() { AttemptsMax = 1 });
             await UntilLoggedAsync(Waits, start);
         }
 
@@ -75,8 +69,8 @@ public sealed class ConsumerFaultTests(SharedBroker shared) : ConsumerShop(share
         TaskCompletionSource release = new();
         int runs = 0;
         await PublishAsync("1", "2");
-        RabbitMqConsumer consumer = await ConsumeAsync(
-            new(Broker.Address, Queue) { RunOptions = new() { Timeout = TimeSpan.FromSeconds(2) } },
+        TestConsumer consumer = await ConsumeAsync(
+            new() { RunOptions = new() { Timeout = TimeSpan.FromSeconds(2) } },
             async (message, _) =>
             {
                 await SellAsync(message);
@@ -90,11 +84,11 @@ public sealed class ConsumerFaultTests(SharedBroker shared) : ConsumerShop(share
         await UntilSoldAsync(2);
 
         Assert.Equal(["1"], Seen.Values(Hung, "MessageId"));
-        Assert.Equal(HealthStatus.Degraded, (await consumer.CheckHealthAsync(new())).Status);
+        Assert.StartsWith("Degraded", await consumer.HealthAsync(), StringComparison.Ordinal);
         Assert.Equal("0", await Server.ScalarAsync(
             "SELECT count(*) FROM pg_stat_activity WHERE xact_start < now() - interval '5 s'"));
         release.SetResult();
-        await UntilAsync(async () => (await consumer.CheckHealthAsync(new())).Status == HealthStatus.Healthy);
+        await UntilAsync(async () => await consumer.HealthAsync() == TestConsumer.Healthy);
         Assert.Equal("1 2", await SoldAsync());
     }
 
@@ -102,13 +96,18 @@ public sealed class ConsumerFaultTests(SharedBroker shared) : ConsumerShop(share
     public async Task A_running_handler_does_not_delay_the_next_subscription()
     {
         TaskCompletionSource entered = new(), release = new();
-        using TcpProxy gate = new(Broker.Address.Port);
+        using TcpProxy gate = new(Queue.Broker.Port);
         await PublishAsync("1");
-        await ConsumeAsync(
-            new(new UriBuilder(Broker.Address) { Port = gate.Port }.Uri, Queue) { Concurrency = 2 },
+        await Queue.ProvideAsync(concurrency: 2);
+        await StartAsync(
+            Queue.Through(gate.Port), new() { Concurrency = 2 },
             async (message, _) =>
             {
-                await (message.Id == "1" && entered.TrySetResult() ? release.Task : Task.CompletedTask);
+                if (message.Id == "1" && entered.TrySetResult())
+                {
+                    await release.Task;
+                }
+
                 await SellAsync(message);
             });
         await entered.Task;
@@ -124,30 +123,35 @@ public sealed class ConsumerFaultTests(SharedBroker shared) : ConsumerShop(share
         Assert.Equal("2 1", await SoldAsync());
     }
 
-    [Theory]
-    [InlineData("quorum", null)]
-    [InlineData("quorum", 1)]
-    [InlineData("classic", null)]
-    public async Task A_message_that_ends_the_process_is_parked_alone_after_five_crashes(string type, int? limit)
+    [Fact]
+    public async Task Messages_that_pause_between_their_attempts_let_the_others_pass()
     {
-        Dictionary<string, object?> arguments = new() { ["x-queue-type"] = type };
-        _ = limit is null || arguments.TryAdd("x-delivery-limit", limit);
-        await ReplaceQueueAsync(Queue, arguments);
-        await PublishAsync(["poison", .. Ids(5)]);
-        TestCommand worker = new(
-            "dotnet", Path.Combine(AppContext.BaseDirectory, "Ccr.LibraryWorker.dll"), "crashing", $"{Broker.Address}",
-            Queue, Orders, Path.Combine(Folder, "worker"));
+        await PublishAsync("a", "b", "c", "d", "1");
 
-        int crashes = 0;
-        while (crashes <= 5 && (await worker.RunAsync(null)).ExitCode != 0)
-        {
-            crashes++;
-        }
+        await ConsumeAsync(new() { Concurrency = 2, AttemptsMax = 1_000 });
 
-        Assert.Equal(5, crashes);
-        await using IChannel channel = await Connection.CreateChannelAsync();
-        BasicGetResult parked = (await channel.BasicGetAsync(ErrorQueue, autoAck: true))!;
-        Assert.Equal(("poison", 0u), (parked.BasicProperties.MessageId, parked.MessageCount));
-        Assert.Equal("5", await Server.ScalarAsync("SELECT count(*) FROM ccr.inbox", "orders")); // no note is left
+        await UntilSoldAsync(1);
+        Assert.Empty(Seen.Values(Parked, "MessageId"));
+    }
+
+    [Fact]
+    public async Task A_message_that_ends_the_process_is_parked_alone_after_five_crashes()
+    {
+        await Queue.ProvideAsync(concurrency: 4);
+
+        await AssertPoisonIsParkedAloneAsync(Queue);
+    }
+
+    [Fact]
+    public async Task It_waits_for_a_missing_queue()
+    {
+        await Queue.DeleteAsync();
+        TestConsumer consumer = await StartAsync(Queue);
+        Assert.Contains("waits", await consumer.HealthAsync(), StringComparison.Ordinal);
+
+        await Queue.ProvideAsync();
+        await PublishAsync("1");
+
+        await UntilSoldAsync(1);
     }
 }
