@@ -72,6 +72,7 @@ internal static class Registry
         new LanguagesBenchmark(),
         new OrdinaryBenchmark(),
         new OutboxBenchmark(),
+        new LocalHandlerBenchmark(),
         new BacklogBenchmark(),
         new TroubleBenchmark(),
         new PauseBenchmark(),

@@ -73,7 +73,8 @@ internal sealed class JobTable(MessageSql sql, string application) : OutboxTable
         DbConnection connection, IReadOnlyList<string> lanes, CancellationToken cancel) => Sql.RowsAsync(
         connection,
         string.Join("; ", lanes.Select((_, i) =>
-            $"SELECT {Statements.AgeMs("min(retry_at)")} FROM {Name} WHERE {Own} AND lane = @lane{i}")),
+            $"SELECT (SELECT {Statements.AgeMs("retry_at")} FROM {Name} WHERE {Own} AND lane = @lane{i} "
+            + "AND retry_at IS NOT NULL ORDER BY retry_at LIMIT 1)")),
         static row => row.IsDBNull(0) ? (long?)null : -row.Number(0), cancel,
         [.. lanes.Select((lane, i) => new Parameter($"lane{i}", lane))]);
 
@@ -145,6 +146,9 @@ internal sealed class JobTable(MessageSql sql, string application) : OutboxTable
         await MessageSql.NumbersAsync(connection, string.Join("; ", changes.Append("COMMIT")), values, cancel)
             .ConfigureAwait(false);
     }
+
+    /// <summary>With the application's name, old statistics would make PostgreSQL scan all of its rows.</summary>
+    public override string Numbered(IEnumerable<long> numbers) => $"seq IN ({MessageSql.ListOf(numbers)})";
 
     public override async Task<OutboxCounts> CountAsync(
         DbConnection connection, List<OutboxGroup> groups, Func<string, bool> isHeld, CancellationToken cancel) =>

@@ -180,7 +180,7 @@ internal class OutboxTable(MessageSql sql, string application)
     public static string HasOrigin(IEnumerable<string> origins) =>
         $"(origin IN ('{string.Join("', '", origins.Where(IsPlain).Append("none"))}'))";
 
-    public string Numbered(IEnumerable<long> numbers) => $"{Own} AND seq IN ({MessageSql.ListOf(numbers)})";
+    public virtual string Numbered(IEnumerable<long> numbers) => $"{Own} AND seq IN ({MessageSql.ListOf(numbers)})";
 
     /// <summary>The reason as this database can store it.</summary>
     public string Storable(string why, bool isTemporary) => (isTemporary ? TryLater : "") + string.Concat(

@@ -185,19 +185,23 @@ public sealed class Outbox : ICcrOutbox
     /// The statements that update the transaction's description in its rows. Null unless the transaction has used more
     /// resources than those rows name.
     /// </summary>
-    private static string? UpdateOf(WrittenMessages written, OutboxRelay relay, AtomicAction root)
+    private static string? UpdateOf(WrittenMessages written, MessagingParts parts, AtomicAction root)
     {
+        OutboxRelay relay = parts.Outbox!;
         if (!written.TryChangeAction($"{relay.Actions.Of(root)}"))
         {
             return null;
         }
 
         MessageSql sql = relay.Database.Statements;
-        (string Table, List<long> Numbers)[] tables =
-            [("outbox", written.Numbers), ("outbox_jobs", written.Jobs.ConvertAll(row => row.Seq))];
+        (string Name, OutboxTable Table, List<long> Numbers)[] tables =
+        [
+            ("outbox", relay.Table, written.Numbers),
+            ("outbox_jobs", parts.Jobs!.Table, written.Jobs.ConvertAll(row => row.Seq)),
+        ];
         return string.Join("; ", tables.Where(one => one.Numbers.Count > 0).Select(one =>
-            $"UPDATE {sql.ByNumber(sql.PrefixIn(relay.Database.NameOnServer) + one.Table)} "
-            + $"SET action = '{written.Action}' WHERE {relay.Table.Numbered(one.Numbers)}"));
+            $"UPDATE {sql.ByNumber(sql.PrefixIn(relay.Database.NameOnServer) + one.Name)} "
+            + $"SET action = '{written.Action}' WHERE {one.Table.Numbered(one.Numbers)}"));
     }
 
     private static Parameter[] LockParametersOf(OutboxRelay relay, long hash, int keys) =>
@@ -252,7 +256,7 @@ public sealed class Outbox : ICcrOutbox
         (MessagingParts parts, _, XaConnection connection, _, WrittenMessages written) = writer;
         if (writer.Context is TransactionContext.Root root)
         {
-            connection.AddFinalStatement(() => UpdateOf(written, parts.Outbox!, root.Action));
+            connection.AddFinalStatement(() => UpdateOf(written, parts, root.Action));
         }
 
         Savepoint.Outside(() => _runtime.AfterCommit(() =>

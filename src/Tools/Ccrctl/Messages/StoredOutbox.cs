@@ -176,7 +176,7 @@ internal sealed class StoredOutbox
                         connection,
                         $"SELECT seq FROM {table.Name} WHERE {_table.Own} AND seq > {after} AND ({chosen}) "
                         + $"ORDER BY seq LIMIT {OutboxTable.PageRows}", ids, cancel);
-                    _ = rows is [] ? 0 : await Sql.ExecuteAsync(connection, change(_table.Numbered(rows)), cancel);
+                    _ = rows is [] ? 0 : await Sql.ExecuteAsync(connection, change(table.Numbered(rows)), cancel);
                     return rows;
                 },
                 cancel);
