@@ -215,7 +215,7 @@ public sealed class DeploymentTests(ITestOutputHelper output) : IAsyncLifetime
         (await shop.RunAsync(work => InsertAndCallAsync(work, "1", "nobody"))).AssertFailed();
         (await shop.RunAsync(work => Task.WhenAll(work.CallAsync("billing/1"), work.CallAsync("billing/1"))))
             .AssertFailed();
-        Work ended = shop.WorkOf(shop.Tokens.First());
+        Work ended = shop.WorkOf(shop.Tokens.Last());
         Assert.Equal(403, (await ended.SendAsync("POST", "billing/1")).Status);
         await Assert.ThrowsAsync<Npgsql.PostgresException>(ended.Open);
 
