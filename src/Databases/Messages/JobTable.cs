@@ -107,7 +107,7 @@ internal sealed class JobTable(MessageSql sql, string application) : OutboxTable
         $"blocked = {isBlocked}, retry_at = "
         + Statements.InSeconds($"LEAST(1 + GREATEST({Statements.AgeMs("created_at")}, 0) / 4000.0, {secondsMax})"));
 
-    /// <summary>Moves rows into their lanes. The action keeps a number from meaning another row after a failover.</summary>
+    /// <summary>Moves rows into their lanes. After a failover, a number alone may be that of another row.</summary>
     public string? Settle(IReadOnlyCollection<JobRow> rows) => Update(
         rows.Select(row => row.Seq), "lane = target, retry_at = created_at, action = '', error = NULL",
         $" AND lane = '{Unsettled}' AND action IN ('{string.Join("', '", rows.Select(ActionOf).Distinct())}')");
@@ -166,5 +166,7 @@ internal sealed class JobTable(MessageSql sql, string application) : OutboxTable
     private string In(int milliseconds) => Statements.InSeconds($"{milliseconds} / 1000.0");
 
     private string? Update(IEnumerable<long> numbers, string assignments, string condition = "") =>
-        numbers.ToList() is [_, ..] all ? $"UPDATE {ByNumber} SET {assignments} WHERE {Numbered(all)}{condition}" : null;
+        numbers.ToList() is [_, ..] all
+            ? $"UPDATE {ByNumber} SET {assignments} WHERE {Numbered(all)}{condition}"
+            : null;
 }

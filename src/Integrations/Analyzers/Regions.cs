@@ -72,7 +72,7 @@ internal static class Regions
         && method.Name.StartsWith("Map", StringComparison.Ordinal);
 
     private static bool IsConsumer(IMethodSymbol method) => method.ContainingType.AllInterfaces
-        .Where(one => one.Name is "IRabbitMqHandler" or "INatsHandler" && one.IsIn("Ccr"))
+        .Where(one => one.Name is "IRabbitMqHandler" or "INatsHandler" or "IMessageHandler" && one.IsIn("Ccr"))
         .SelectMany(one => one.GetMembers())
         .Select(method.ContainingType.FindImplementationForInterfaceMember)
         .Contains(method, SymbolEqualityComparer.Default);

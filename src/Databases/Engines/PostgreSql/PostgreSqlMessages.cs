@@ -31,7 +31,8 @@ internal sealed class PostgreSqlMessages : MessageSql
             action text NOT NULL, origin text NOT NULL, lane text COLLATE "C" NOT NULL, target text NOT NULL,
             due_ms bigint NOT NULL, compensates boolean NOT NULL, needs_inbox boolean NOT NULL,
             created_at timestamptz NOT NULL, retry_at timestamptz, blocked boolean NOT NULL DEFAULT false,
-            claims int NOT NULL DEFAULT 0, attempts int NOT NULL DEFAULT 0, dead boolean NOT NULL DEFAULT false, error text);
+            claims int NOT NULL DEFAULT 0, attempts int NOT NULL DEFAULT 0, dead boolean NOT NULL DEFAULT false,
+            error text);
         CREATE INDEX IF NOT EXISTS outbox_jobs_lane ON ccr.outbox_jobs (application, lane, retry_at);
         CREATE INDEX IF NOT EXISTS outbox_jobs_age ON ccr.outbox_jobs (application, created_at);
         CREATE INDEX IF NOT EXISTS outbox_jobs_key ON ccr.outbox_jobs (key_hash, due_ms, seq)

@@ -51,7 +51,8 @@ internal sealed class Compensations(JobQueue queue, OutboxRelay relay)
         {
             throw new TimeoutException(
                 $"The call was not made, because {Database.Name} has not stored its compensation in time. That needs "
-                + "one more connection. Behind a pooler, keep Maximum Pool Size below the size of the pooler's pool.", e);
+                + "one more connection. Behind a pooler, keep Maximum Pool Size below the size of the pooler's pool.",
+                e);
         }
 
         // The callback also makes the commit wait for the standbys.

@@ -40,7 +40,8 @@ internal sealed class HandlerJobRun(CcrRuntime ccr, JobQueue queue, JobHandler h
         OutboxMessage? message = MessageHeaders.Decode(row);
         Exception? ofProvider = null;
         using Activity? span = message is null ? null : MessageSpans.StartHandling(handler.Name, message.Headers);
-        AttemptResult result = await _inbox.RunAdmittedAsync(AdmitAsync, HandleAsync, null, abort).ConfigureAwait(false);
+        AttemptResult result =
+            await _inbox.RunAdmittedAsync(AdmitAsync, HandleAsync, null, abort).ConfigureAwait(false);
         if (result.Error is not { } error)
         {
             _tallies.TryRemove(row.Seq, out _);
@@ -48,6 +49,11 @@ internal sealed class HandlerJobRun(CcrRuntime ccr, JobQueue queue, JobHandler h
         }
 
         span?.SetStatus(ActivityStatusCode.Error, error.Message);
+        if (result.Abandoned is not null)
+        {
+            ConsumerLog.HandlerHung(Ccr.Setup.Logger, Printable.Of(row.Id), Printable.Of(Subject), error.Message);
+        }
+
         JobEnd end = result switch
         {
             { End: AttemptEnd.EffectOutside } => new(Count(row, result)),
@@ -114,7 +120,8 @@ internal sealed class HandlerJobRun(CcrRuntime ccr, JobQueue queue, JobHandler h
 
         MessageTally tally = _tallies.GetOrAdd(row.Seq, static _ => new());
         (tally.Attempts, string why) = (row.Attempts, Describe(result.Error!));
-        int pauseMs = ConsumerMachine.Count(tally, result, row.Compensates ? int.MaxValue : handler.Options.AttemptsMax);
+        int pauseMs =
+            ConsumerMachine.Count(tally, result, row.Compensates ? int.MaxValue : handler.Options.AttemptsMax);
         if (!row.Compensates && (tally.Verdict is not null || result.End == AttemptEnd.EffectOutside))
         {
             return DeadLetter(row, tally.Attempts, why);

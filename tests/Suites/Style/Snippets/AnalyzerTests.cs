@@ -49,6 +49,7 @@ public sealed class AnalyzerTests
 
     [Theory]
     [InlineData("IRabbitMqHandler", "ReceivedMessage")]
+    [InlineData("IMessageHandler", "OutboxMessage")]
     [InlineData("Ccr.Nats.INatsHandler", "Ccr.Nats.NatsMessage")]
     public async Task The_handler_of_a_consumer_is_work(string handler, string message)
     {

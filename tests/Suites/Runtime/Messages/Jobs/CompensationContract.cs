@@ -39,13 +39,17 @@ public abstract class CompensationContract(Servers servers, ITestOutputHelper ou
                 await ChargeAsync(ccr, $"own savepoint {attempts}");
             }
 
-            await Assert.ThrowsAsync<IOException>(() => ChargeAsync(ccr, $"thrown {attempts}", () => throw new IOException()));
+            await Assert.ThrowsAsync<IOException>(
+                () => ChargeAsync(ccr, $"thrown {attempts}", () => throw new IOException()));
             ThrowConflictIf(attempts == 1);
         });
 
         await IsEmptyAsync(orders);
         Assert.Equal(
-            ["own savepoint 1", "own savepoint 2", "retried", "rolled back", "savepoint 1", "savepoint 2", "thrown 1", "thrown 2"],
+            [
+                "own savepoint 1", "own savepoint 2", "retried", "rolled back", "savepoint 1", "savepoint 2",
+                "thrown 1", "thrown 2",
+            ],
             Bodies.Order());
         Assert.All(Calls, undo => Assert.Equal(_keys[Broker.TextOf(undo)], undo.Id));
         Assert.Equal(_keys.Count, _keys.Values.Distinct().Count());
@@ -65,7 +69,8 @@ public abstract class CompensationContract(Servers servers, ITestOutputHelper ou
                 await InsertAsync(await ccr.OpenAsync("orders", cancel), 1);
                 await ChargeAsync(ccr, "slow", async () =>
                 {
-                    using TransactionScope outside = new(TransactionScopeOption.Suppress, TransactionScopeAsyncFlowOption.Enabled);
+                    using TransactionScope outside =
+                        new(TransactionScopeOption.Suppress, TransactionScopeAsyncFlowOption.Enabled);
                     string jobs = Table(orders, "outbox_jobs");
                     Assert.Equal("1", await orders.AskAsync($"SELECT count(*) FROM {jobs} WHERE compensates"));
 
@@ -132,7 +137,8 @@ public abstract class CompensationContract(Servers servers, ITestOutputHelper ou
         }));
         CcrRefusedException around = await Assert.ThrowsAsync<CcrRefusedException>(() => ccr.RunAsync(async _ =>
         {
-            using (TransactionScope inner = new(TransactionScopeOption.RequiresNew, TransactionScopeAsyncFlowOption.Enabled))
+            using (TransactionScope inner =
+                new(TransactionScopeOption.RequiresNew, TransactionScopeAsyncFlowOption.Enabled))
             {
                 await ChargeAsync(ccr, "committed on its own", PostAsync);
                 inner.Complete();
@@ -145,7 +151,8 @@ public abstract class CompensationContract(Servers servers, ITestOutputHelper ou
         Assert.Equal(["attempt 1", "before another request"], Bodies.Order());
         Assert.Equal([RefusalCode.EffectOutside, RefusalCode.EffectOutside], [after.Refusal.Code, around.Refusal.Code]);
 
-        async Task PostAsync() => (await http.PostAsync(provider.Urls.Single(), null)).EnsureSuccessStatusCode().Dispose();
+        async Task PostAsync() =>
+            (await http.PostAsync(provider.Urls.Single(), null)).EnsureSuccessStatusCode().Dispose();
     }
 
     [Fact]
@@ -161,7 +168,8 @@ public abstract class CompensationContract(Servers servers, ITestOutputHelper ou
 
         await HasRowsAsync(orders, "outbox_jobs", 1, "attempts >= 2 AND NOT dead");
         await IsHealthyAsync(ccr);
-        await orders.AskAsync($"UPDATE {Table(orders, "outbox_jobs")} SET created_at = created_at - INTERVAL '3' MINUTE");
+        await orders.AskAsync(
+            $"UPDATE {Table(orders, "outbox_jobs")} SET created_at = created_at - INTERVAL '3' MINUTE");
         await ProblemAsync(ccr, ProblemKinds.CompensationOverdue);
         Assert.Equal(1, await ReadingAsync(ccr, ReadingNames.CompensationsOverdue));
         Assert.Contains("declined", $"{await CcrctlAsync(0, orders, "list")}", StringComparison.Ordinal);
@@ -254,7 +262,7 @@ public sealed class PostgreSqlCompensationTests(Servers servers, ITestOutputHelp
         await orders.AskAsync($"ROLLBACK PREPARED '{name}'");
         orders.Gate.Shut();
         orders.Gate.Open();
-        await sale.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await Task.WhenAny(sale); // it may report the damage, or leave that to recovery
         await ProblemAsync(ccr, ProblemKinds.HeuristicDamage);
 
         await orders.AskAsync("UPDATE ccr.outbox_jobs SET created_at = '2020-01-01', retry_at = '2020-01-01'");

@@ -85,7 +85,7 @@ public abstract class HandlerContract(Servers servers, ITestOutputHelper output)
         await IsEmptyAsync(orders);
         Assert.Equal("120 120", await orders.AskAsync("SELECT concat(count(*), ' ', count(DISTINCT id)) FROM t"));
         Assert.InRange(most, 1, 4);
-        foreach (IGrouping<string?, OutboxMessage> key in Calls.Where(one => one.Key is not null).GroupBy(one => one.Key))
+        foreach (var key in Calls.Where(one => one.Key is not null).GroupBy(one => one.Key))
         {
             int[] order = [.. key.Select(one => int.Parse(Broker.TextOf(one), CultureInfo.InvariantCulture))];
             Assert.Equal(order.Order(), order);
@@ -139,7 +139,7 @@ public abstract class HandlerContract(Servers servers, ITestOutputHelper output)
         bool isDown = true;
         Work = async (ccr, message, cancel) => await (
             Broker.TextOf(message) == "stock" ? InsertAsync(await ccr.OpenAsync("stock", cancel), 1)
-            : Volatile.Read(ref isDown) ? throw new HttpRequestException("Busy", null, HttpStatusCode.ServiceUnavailable)
+            : Volatile.Read(ref isDown) ? throw new HttpRequestException("Busy", null, HttpStatusCode.BadGateway)
             : Task.CompletedTask);
         CcrRuntime ccr = await StartHandlingAsync(new MessageHandlerOptions { AttemptsMax = 1 }, orders, stock);
 
@@ -194,7 +194,7 @@ public abstract class HandlerContract(Servers servers, ITestOutputHelper output)
         await CommitAsync(ccr, Message("warm"));
         DateTimeOffset due = DateTimeOffset.UtcNow.AddSeconds(2);
         List<string> early = [];
-        Work = (_, message, _) => Task.Run(() => NoteIfEarly(Broker.TextOf(message)));
+        Work = (_, message, cancel) => Task.Run(() => NoteIfEarly(Broker.TextOf(message)), cancel);
         Broker.Before = bodies => Task.Run(() => Array.ForEach(bodies, NoteIfEarly));
 
         await CommitAsync(
@@ -213,18 +213,20 @@ public abstract class HandlerContract(Servers servers, ITestOutputHelper output)
         Assert.Empty(early);
         Assert.Equal(["now", "late 1", "late 2"], Calls.Where(one => one.Key == "k").Select(Broker.TextOf));
         Assert.Equal(["late", "past", "warm"], Calls.Where(one => one.Key is null).Select(Broker.TextOf).Order());
-        Assert.Equal([("event", null), ("late event", "t")], Broker.Messages.Select(one => (Broker.TextOf(one), one.Type)));
+        Assert.Equal(
+            [("event", null), ("late event", "t")], Broker.Messages.Select(one => (Broker.TextOf(one), one.Type)));
         await Until.TrueAsync(async () => await ReadingAsync(ccr, ReadingNames.OutboxBacklog) == 0, "no backlog");
 
-        void NoteIfEarly(string body) =>
-            early.AddRange(body.StartsWith("late", StringComparison.Ordinal) && DateTimeOffset.UtcNow < due ? [body] : []);
+        void NoteIfEarly(string body) => early.AddRange(
+            body.StartsWith("late", StringComparison.Ordinal) && DateTimeOffset.UtcNow < due ? [body] : []);
     }
 
     [Fact]
     public async Task A_message_that_has_met_crashes_runs_alone_and_the_fifth_makes_a_dead_letter()
     {
         Db orders = await NewAsync("orders");
-        await CommitAsync(await StartSendingAsync(orders), Message("a"), Message("suspect"), Message("b"), Message("bad"));
+        await CommitAsync(
+            await StartSendingAsync(orders), Message("a"), Message("suspect"), Message("b"), Message("bad"));
         await HasRowsAsync(orders, "outbox_jobs", 4, "action = ''");
         await orders.AskAsync($"UPDATE {Table(orders, "outbox_jobs")} SET claims = "
             + "CASE WHEN body = 'bad' THEN 5 WHEN body = 'suspect' THEN 2 ELSE 1 END");
@@ -279,15 +281,15 @@ public abstract class HandlerContract(Servers servers, ITestOutputHelper output)
     {
         Db orders = await NewAsync("orders");
         using IHost host = HostOf(
-            services => services.AddScoped<List<string>>()
-                .AddCcr(ccr => ccr.AddOutbox("orders").AddHandler<Forwarder>("first").AddHandler("shipping", HandleAsync)),
+            services => services.AddScoped<List<string>>().AddCcr(
+                ccr => ccr.AddOutbox("orders").AddHandler<Forwarder>("first").AddHandler("shipping", HandleAsync)),
             DefaultsOf(orders));
         await host.StartAsync();
         CcrRuntime ccr = CcrOf(host);
 
         await CommitAsync(ccr, new OutboxMessage("first", Bytes("a")), new OutboxMessage("first", Bytes("b")));
-        ArgumentException refused =
-            await Assert.ThrowsAsync<ArgumentException>(() => CommitAsync(ccr, new OutboxMessage("shiping", Bytes("c"))));
+        ArgumentException refused = await Assert.ThrowsAsync<ArgumentException>(
+            () => CommitAsync(ccr, new OutboxMessage("shiping", Bytes("c"))));
 
         await Until.TrueAsync(() => Calls.Count == 2, "both arrive");
         await host.StopAsync();

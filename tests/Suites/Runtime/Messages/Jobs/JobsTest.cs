@@ -26,7 +26,8 @@ public abstract class JobsTest(Servers servers, ITestOutputHelper output) : Mess
         }
     });
 
-    protected static OutboxMessage Message(string body, string? key = null) => new("shipping", Bytes(body)) { Key = key };
+    protected static OutboxMessage Message(string body, string? key = null) =>
+        new("shipping", Bytes(body)) { Key = key };
 
     protected static async Task IsEmptyAsync(Db database)
     {

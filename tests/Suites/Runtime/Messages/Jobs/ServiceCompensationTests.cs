@@ -24,7 +24,8 @@ public sealed class ServiceCompensationTests(Servers servers, ITestOutputHelper 
         await using WebApplication billing = builder.Build();
         billing.MapPost("/{name}", async (string name, CcrRuntime ccr) =>
         {
-            await ccr.Outbox.CallWithCompensationAsync("shipping", Bytes($"refund {name}"), (_, _) => Task.CompletedTask);
+            await ccr.Outbox.CallWithCompensationAsync(
+                "shipping", Bytes($"refund {name}"), (_, _) => Task.CompletedTask);
             await SendAsync(ccr, $"receipt {name}");
         });
         await billing.StartAsync();

@@ -13,7 +13,8 @@ public sealed class StandbyCompensationTests(Servers servers, ITestOutputHelper 
         await FollowAsync();
         ConcurrentQueue<string> seen = [];
         CcrRuntime ccr = CcrOf(await StartReplicaAsync(
-            DefaultsOf(orders), ccr => ccr.AddOutbox("orders").AddHandler("refunds", (_, _, _) => NoteAsync("refund"))));
+            DefaultsOf(orders),
+            ccr => ccr.AddOutbox("orders").AddHandler("refunds", (_, _, _) => NoteAsync("refund"))));
         ccr.Database("orders").Standbys!.Patience = Endless;
         await ChargeAsync(() => Task.CompletedTask, commits: true);
         TaskCompletionSource called = new(), held = new();
