@@ -12,6 +12,9 @@ internal sealed class CallProofs(JobTable jobs)
 {
     public const int Begun = 0, Returned = 1;
 
+    /// <summary>Stands for the message among the steps. Another replica may have settled it since it was read.</summary>
+    private const int StillUnsettled = 2;
+
     private readonly MessageSql _sql = jobs.Statements;
 
     /// <summary>Adds a row in the program's transaction.</summary>
@@ -61,10 +64,12 @@ internal sealed class CallProofs(JobTable jobs)
                 connection,
                 $"{_sql.Begin}; {_sql.BeforeMarker}; "
                 + $"INSERT INTO {_sql.Calls} VALUES (@id, {Begun}) {_sql.UnlessPresent("step")}; "
-                + $"SELECT step FROM {_sql.Calls} WHERE id = @id", id, cancel).ConfigureAwait(false);
+                + $"SELECT step FROM {_sql.Calls} WHERE id = @id; SELECT {StillUnsettled} FROM {jobs.ByNumber} "
+                + $"WHERE {jobs.Numbered([row.Seq])} AND id = @id AND lane = '{JobTable.Unsettled}'", id, cancel)
+                .ConfigureAwait(false);
 
             // The transaction has written its first row before the message, so no marker has to stay.
-            bool isReleased = !steps.Contains(Returned);
+            bool isReleased = steps.Contains(StillUnsettled) && !steps.Contains(Returned);
             await MessageSql.NumbersAsync(
                 connection,
                 isReleased ? $"{jobs.Settle([row])}; {DeleteProofs("id = @id")}; COMMIT" : "ROLLBACK", id,

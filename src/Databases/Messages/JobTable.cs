@@ -89,6 +89,20 @@ internal sealed class JobTable(MessageSql sql, string application) : OutboxTable
             + $"AND retry_at <= {Now} ORDER BY retry_at LIMIT {limit} FOR UPDATE SKIP LOCKED",
             JobRow.Read, cancel, new Parameter("lane", lane));
 
+    /// <summary>The numbers of the unsettled rows that are no longer reserved for their writers.</summary>
+    public Task<List<long>> ListUnsettledAsync(DbConnection connection, CancellationToken cancel) =>
+        MessageSql.NumbersAsync(
+            connection,
+            $"{Statements.BeginSending}; SELECT seq FROM {Name} WHERE {Own} AND lane = '{Unsettled}' "
+            + $"AND retry_at <= {Now} ORDER BY retry_at; COMMIT", [], cancel);
+
+    /// <summary>Reads those of these rows that are still unsettled, and that no handler has taken.</summary>
+    public Task<List<JobRow>> ReadUnsettledAsync(DbConnection connection, long[] numbers, CancellationToken cancel) =>
+        Sql.RowsAsync(
+            connection,
+            $"{Statements.BeginSending}; SELECT {JobRow.Columns(Statements)} FROM {ByNumber} WHERE {Numbered(numbers)} "
+            + $"AND lane = '{Unsettled}' FOR UPDATE SKIP LOCKED; COMMIT", JobRow.Read, cancel);
+
     /// <summary>Executes the changes that are not null, and commits.</summary>
     public static Task CommitAsync(DbConnection connection, IEnumerable<string?> changes, CancellationToken cancel) =>
         Sql.ExecuteAsync(connection, string.Join("; ", changes.OfType<string>().Append("COMMIT")), cancel);
@@ -101,10 +115,10 @@ internal sealed class JobTable(MessageSql sql, string application) : OutboxTable
         rows.Select(row => row.Seq),
         $"retry_at = {Statements.InSeconds("(5 << LEAST(claims, 7))")}, claims = claims + 1, blocked = false");
 
-    /// <summary>Looks at these rows again after a time that grows with their age, up to a limit.</summary>
-    public string? Postpone(IEnumerable<JobRow> rows, int secondsMax, bool isBlocked) => Update(
+    /// <summary>Looks at these blocked rows again after a time that grows with their age, up to a limit.</summary>
+    public string? Postpone(IEnumerable<JobRow> rows, int secondsMax) => Update(
         rows.Select(row => row.Seq),
-        $"blocked = {isBlocked}, retry_at = "
+        "blocked = true, retry_at = "
         + Statements.InSeconds($"LEAST(1 + GREATEST({Statements.AgeMs("created_at")}, 0) / 4000.0, {secondsMax})"));
 
     /// <summary>Moves rows into their lanes. After a failover, a number alone may be that of another row.</summary>

@@ -60,7 +60,7 @@ internal sealed class JobClaims(JobQueue queue)
             chosen = Workers.Reserve(lane, [.. page.Except(waiting)], waiting.Count, isFull: page.Count == limit);
             await Table.ReadBodiesAsync(connection, chosen, stop).ConfigureAwait(false);
             await JobTable.CommitAsync(
-                connection, [Table.Claim(chosen), Table.Postpone(waiting, PostponedSecondsMax, isBlocked: true)], stop)
+                connection, [Table.Claim(chosen), Table.Postpone(waiting, PostponedSecondsMax)], stop)
                 .ConfigureAwait(false);
 
             // A failover must not undo the commit, or the abort marker, of a message whose handler has called out.

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Ccr.Client;
 using Ccr.Databases.Messages;
 using Ccr.Messaging;
 using Ccr.Protocol;
@@ -13,10 +14,21 @@ namespace Ccr.Runtime.Messaging.Jobs;
 /// </summary>
 internal sealed class JobSettler(JobQueue queue, MessageDatabase[] others, RunningParts parts, ILogger logger)
 {
-    private const int PostponedSecondsMax = 15;
+    /// <summary>The pause before the next look at a row grows with its age.</summary>
+    private const int PauseMsMin = 1_000, PauseMsMax = 15_000;
+
+    /// <summary>A long list of unsettled rows is read less often.</summary>
+    private const int ListedRowsPerMs = 10;
 
     private readonly UnfinishedTransactions _ofMessages = new(others, parts);
     private readonly UnfinishedTransactions _ofCalls = new(others, parts) { WaitsAfterDamage = true };
+
+    /// <summary>
+    /// When this process looks at a row again. Each replica has its own times, because often only one of them has the
+    /// writer's log. With a time in the row, another replica could come first for ever.
+    /// </summary>
+    private Dictionary<long, long> _lookAtMs = [];
+    private long _sweepAtMs;
 
     /// <summary>Why the last sweep has left a row, or null.</summary>
     public string? WhyUnproven { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
@@ -34,11 +46,21 @@ internal sealed class JobSettler(JobQueue queue, MessageDatabase[] others, Runni
     /// <summary>Settles the rows of dead replicas and of rollbacks. Never throws: the next sweep tries again.</summary>
     public async Task SweepAsync(CancellationToken stop)
     {
+        if (parts.Time.NowMs() < _sweepAtMs)
+        {
+            return;
+        }
+
         try
         {
-            for (bool hasMore = true; hasMore;)
+            List<long> listed = await queue.Database
+                .UseAsync(connection => Table.ListUnsettledAsync(connection, stop), stop).ConfigureAwait(false);
+            long nowMs = parts.Time.NowMs();
+            _sweepAtMs = nowMs + (listed.Count / ListedRowsPerMs);
+            _lookAtMs = listed.ToDictionary(seq => seq, seq => _lookAtMs.GetValueOrDefault(seq, nowMs));
+            foreach (long[] page in listed.FindAll(seq => _lookAtMs[seq] <= nowMs).Chunk(OutboxTable.PageRows))
             {
-                hasMore = await queue.Database.UseAsync(connection => SweepPageAsync(connection, stop), stop)
+                await queue.Database.UseAsync(connection => SweepPageAsync(connection, page, stop), stop)
                     .ConfigureAwait(false);
             }
         }
@@ -48,13 +70,12 @@ internal sealed class JobSettler(JobQueue queue, MessageDatabase[] others, Runni
         }
     }
 
-    private async Task<bool> SweepPageAsync(DbConnection connection, CancellationToken stop)
+    private async Task<bool> SweepPageAsync(DbConnection connection, long[] numbers, CancellationToken stop)
     {
         await queue.Origin.RenewAsync(connection, stop).ConfigureAwait(false);
-        List<JobRow> page =
-            await Table.LockDueAsync(connection, JobTable.Unsettled, OutboxTable.PageRows, stop).ConfigureAwait(false);
-        await JobTable.CommitAsync(connection, [Table.Postpone(page, PostponedSecondsMax, isBlocked: false)], stop)
-            .ConfigureAwait(false);
+        List<JobRow> page = await Table.ReadUnsettledAsync(connection, numbers, stop).ConfigureAwait(false);
+        long nowMs = parts.Time.NowMs();
+        page.ForEach(row => _lookAtMs[row.Seq] = nowMs + Math.Clamp(row.AgeMs / 4, PauseMsMin, PauseMsMax));
         HashSet<string> held =
             await queue.Origin.HeldAsync(connection, page.Select(row => row.Origin), stop).ConfigureAwait(false);
         HashSet<string> open = queue.Compensations.ListOpen();
@@ -73,7 +94,7 @@ internal sealed class JobSettler(JobQueue queue, MessageDatabase[] others, Runni
             }
         }
 
-        return page.Count == OutboxTable.PageRows;
+        return true;
     }
 
     private async Task<List<JobRow>> FinishedAsync(
