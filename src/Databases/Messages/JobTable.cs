@@ -63,7 +63,7 @@ internal sealed class JobTable(MessageSql sql, string application) : OutboxTable
     public async Task<bool> TryTakeAsync(DbConnection connection, string database, JobRow row, CancellationToken cancel)
     {
         string text = $"DELETE FROM {Statements.PrefixIn(database)}outbox_jobs WHERE seq = @seq AND id = @id"
-            + Statements.ReturningOne;
+            + UnlessTakenBack(row) + Statements.ReturningOne;
         return await MessageSql.NumbersAsync(connection, text, [new("seq", row.Seq), new("id", row.Id)], cancel)
             .ConfigureAwait(false) is [1];
     }
@@ -154,7 +154,7 @@ internal sealed class JobTable(MessageSql sql, string application) : OutboxTable
             [one.Row.Seq],
             $"lane = target, action = '', claims = 0, blocked = false, attempts = {one.Attempts}, error = @why{i}, "
             + (one.PauseMs is { } pause ? $"retry_at = {In(pause)}" : "retry_at = NULL, dead = true"),
-            $" AND id = @id{i}")!);
+            $" AND id = @id{i}{UnlessTakenBack(one.Row)}")!);
         Parameter[] values = [.. stored.SelectMany(
             (one, i) => (Parameter[])[new($"why{i}", one.Error), new($"id{i}", one.Row.Id)])];
         await MessageSql.NumbersAsync(connection, string.Join("; ", changes.Append("COMMIT")), values, cancel)
@@ -176,6 +176,9 @@ internal sealed class JobTable(MessageSql sql, string application) : OutboxTable
 
     /// <summary>An action that was read from a row is no user's text, but it may have been edited.</summary>
     private static string ActionOf(JobRow row) => row.Action.AsSpan().ContainsAny('\'', '\\') ? "" : row.Action;
+
+    /// <summary>A failover can undo a compensation's release. Only a new release deletes its proof.</summary>
+    private static string UnlessTakenBack(JobRow row) => row.Compensates ? $" AND lane <> '{Unsettled}'" : "";
 
     private string In(int milliseconds) => Statements.InSeconds($"{milliseconds} / 1000.0");
 

@@ -82,8 +82,13 @@ internal sealed class JobSettler(JobQueue queue, MessageDatabase[] others, Runni
         ILookup<bool, JobRow> free = page.Where(row => !held.Contains(row.Origin) && !open.Contains(row.Id))
             .ToLookup(row => row.Compensates);
 
-        await SettleAsync(connection, await FinishedAsync(_ofMessages, free[false], stop).ConfigureAwait(false), stop)
-            .ConfigureAwait(false);
+        if (await FinishedAsync(_ofMessages, free[false], stop).ConfigureAwait(false) is [_, ..] messages)
+        {
+            // A commit is visible without its synchronous standby if its session was ended during the wait.
+            await queue.Database.Application.Dialect.AwaitStandbysAsync(connection, stop).ConfigureAwait(false);
+            await SettleAsync(connection, messages, stop).ConfigureAwait(false);
+        }
+
         List<JobRow> calls = await FinishedAsync(_ofCalls, free[true], stop).ConfigureAwait(false);
         foreach (JobRow row in await queue.Proofs.DropCommittedAsync(connection, calls, stop).ConfigureAwait(false))
         {
