@@ -12,7 +12,7 @@ internal sealed class CallProofs(JobTable jobs)
 {
     public const int Begun = 0, Returned = 1;
 
-    /// <summary>Stands for the message among the steps. Another replica may have settled it since it was read.</summary>
+    /// <summary>Stands for the message among the steps. Another replica may have settled it meanwhile.</summary>
     private const int StillUnsettled = 2;
 
     private readonly MessageSql _sql = jobs.Statements;

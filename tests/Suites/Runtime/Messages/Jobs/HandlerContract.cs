@@ -137,10 +137,17 @@ public abstract class HandlerContract(Servers servers, ITestOutputHelper output)
     {
         Db orders = await NewAsync("orders"), stock = await NewAsync("stock");
         bool isDown = true;
-        Work = async (ccr, message, cancel) => await (
-            Broker.TextOf(message) == "stock" ? InsertAsync(await ccr.OpenAsync("stock", cancel), 1)
-            : Volatile.Read(ref isDown) ? throw new HttpRequestException("Busy", null, HttpStatusCode.BadGateway)
-            : Task.CompletedTask);
+        Work = async (ccr, message, cancel) =>
+        {
+            if (Broker.TextOf(message) == "stock")
+            {
+                await InsertAsync(await ccr.OpenAsync("stock", cancel), 1);
+            }
+            else if (Volatile.Read(ref isDown))
+            {
+                throw new HttpRequestException("Busy", null, HttpStatusCode.BadGateway);
+            }
+        };
         CcrRuntime ccr = await StartHandlingAsync(new MessageHandlerOptions { AttemptsMax = 1 }, orders, stock);
 
         await CommitAsync(ccr, Message("mail"));
@@ -254,7 +261,11 @@ public abstract class HandlerContract(Servers servers, ITestOutputHelper output)
         TaskCompletionSource release = new();
         Work = async (ccr, message, cancel) =>
         {
-            await (Broker.TextOf(message) == "1" ? release.Task : Task.CompletedTask);
+            if (Broker.TextOf(message) == "1")
+            {
+                await release.Task;
+            }
+
             await InsertBodyAsync(ccr, message, cancel);
         };
         CcrRuntime ccr = await StartHandlingAsync(orders);
