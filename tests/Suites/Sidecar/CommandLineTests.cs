@@ -85,6 +85,8 @@ public sealed class CommandLineTests(Servers servers) : SidecarTest(servers)
         "--Sidecar:Replicas:r:Connection=Host=b")]
     [InlineData(2, "such as http://", "--Sidecar:Health=http://example:80")]
     [InlineData(2, "needs all of", "--Ccr:Application=a", "--Ccr:ServeAs=a")]
+    [InlineData(2, "did you mean orders?", "--Ccr:Application=a", "--Sidecar:Messages=order")]
+    [InlineData(2, "needs a receiver", "--Ccr:Application=a", "--Sidecar:Messages=orders")]
     [InlineData(2, "no MySQL", "--Ccr:Application=a", "--Ccr:Databases:d:Kind=mysql", "--ConnectionStrings:d=Port=1")]
     [InlineData(1, "Another sidecar listens", "--Ccr:Application=a")]
     public async Task A_mistake_gets_its_cause(int code, string cause, params string[] arguments)

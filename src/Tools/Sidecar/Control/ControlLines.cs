@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Ccr.Sidecar.Messages;
 
 namespace Ccr.Sidecar;
 
@@ -18,6 +19,9 @@ internal sealed record BeginLine(
 
     private const string Form = """The first line must be a JSON object on one line, such as {"version":1}.""";
 
+    /// <summary>Set if the line asks for a compensation instead.</summary>
+    public CompensationLine? Compensation { get; init; }
+
     /// <exception cref="FormatException">The line is not valid. The message says why.</exception>
     public static BeginLine Parse(string line)
     {
@@ -30,7 +34,10 @@ internal sealed record BeginLine(
                 throw new FormatException($"This sidecar speaks only version {Version} of the control protocol.");
             }
 
-            return root.EnumerateObject().Aggregate(new BeginLine(new CcrRunOptions()), With);
+            BeginLine empty = new(new CcrRunOptions());
+            return root.TryGetProperty(CompensationLine.Field, out _)
+                ? empty with { Compensation = CompensationLine.Parse(root) }
+                : root.EnumerateObject().Aggregate(empty, With);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or ArgumentException)
         {
@@ -62,10 +69,10 @@ internal sealed record BeginLine(
         "isolation" => options with { IsolationLevel = LevelOf(option.Value.ToString()) },
         _ => throw new FormatException(
             $"There is no option '{option.Name}'. The options are timeoutMs, isolation, retries, keep, traceparent and "
-            + "watch. The sidecar has no snapshots and no messages."),
+            + "watch. The sidecar has no snapshots."),
     };
 
-    private static int? NumberOf(JsonElement value) =>
+    public static int? NumberOf(JsonElement value) =>
         value.ValueKind is JsonValueKind.Number or JsonValueKind.String
         && double.TryParse(value.ToString(), NumberStyles.Float, CultureInfo.InvariantCulture, out double number)
         && number == (int)number

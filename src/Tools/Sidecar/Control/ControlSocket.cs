@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Transactions;
 using Ccr.Client;
 using Ccr.Sidecar.Control;
+using Ccr.Sidecar.Messages;
 
 namespace Ccr.Sidecar;
 
@@ -45,6 +46,13 @@ internal sealed class ControlSocket(CcrRuntime ccr, OpenAttempts attempts, Contr
             Task<string?>? answer;
             using (connection.Hold())
             {
+                if (first.Compensation is { } compensation)
+                {
+                    await stream.WriteAsync(
+                        (await CompensationRequests.AnswerAsync(ccr, compensation, lines, connection.Stop)).ToLine());
+                    return;
+                }
+
                 using Activity? span = first.Watched is null ? SidecarSpans.StartRun(first.TraceParent) : null;
                 Conversation? conversation =
                     first.Watched is null ? new(attempts, open, stream, lines, first.Options) : null;

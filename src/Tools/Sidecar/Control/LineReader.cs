@@ -39,10 +39,29 @@ internal sealed class LineReader(Stream stream)
             }
             else
             {
-                _wire.BeginRead();
-                await _wire.Reading!.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                _wire.Collect();
+                await ReadMoreAsync();
             }
         }
+    }
+
+    /// <summary>Returns the bytes that follow a line.</summary>
+    /// <exception cref="EndOfStreamException">There are fewer.</exception>
+    public async Task<byte[]> ReadBytesAsync(int count)
+    {
+        while (_wire.Input.Length < count)
+        {
+            await ReadMoreAsync(!_wire.HasEnded ? count : throw new EndOfStreamException("The body is cut off."));
+        }
+
+        byte[] bytes = _wire.Input[..count].ToArray();
+        _wire.Consume(count);
+        return bytes;
+    }
+
+    private async Task ReadMoreAsync(int neededBytes = 0)
+    {
+        _wire.BeginRead(neededBytes);
+        await _wire.Reading!.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _wire.Collect();
     }
 }

@@ -1,5 +1,6 @@
 using System.Reflection;
 using Ccr.Services.Hosting;
+using Ccr.Sidecar.Messages;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -29,7 +30,8 @@ internal static class SidecarHost
           Sidecar:PostgreSql             the loopback port for drivers; 5433
           Sidecar:Calls                  the loopback port for calls; 3500
           Sidecar:Listen                 where callers reach the service, such as http://*:8080
-          Sidecar:Program                the service's own address, such as http://127.0.0.1:8000
+          Sidecar:Program                the program's own address, such as http://127.0.0.1:8000
+          Sidecar:Messages               the name in Ccr:Databases that keeps messages, and has the function ccr.send
           Sidecar:Health                 an address for /live, /ready, /health and /metrics
           Sidecar:Replicas:NAME          a standby: its Primary in Ccr:Databases, and its Connection, such as Host=b
 
@@ -62,13 +64,15 @@ internal static class SidecarHost
         builder.Logging.AddFilter("Microsoft.AspNetCore.Hosting.Diagnostics", LogLevel.None);
         AddSettings(builder.Configuration, args);
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = SidecarLimits.Stop * 1.5);
-        builder.Services.AddSingleton(SidecarOptions.Read(builder.Configuration));
+        SidecarOptions options = SidecarOptions.Read(builder.Configuration);
+        builder.Services.AddSingleton(options).AddSingleton<OpenAttempts>();
         builder.Services.AddHostedService<SidecarService>(); // it starts before Ccr, and stops after it
         builder.Services.AddCcr(ccr => ccr.UseScopeOptions(new()
         {
             TimeoutAdvice = "Raise timeoutMs, or do less work in the transaction.",
             HasApplicationCode = false,
         }));
+        MessageSetup.Add(builder.Services, builder.Configuration, options);
         builder.Services.AddHttpForwarder();
         using IDisposable? spans =
             SpanExport.HasCollector ? SpanExport.Start(builder.Configuration["Ccr:Application"]) : null;

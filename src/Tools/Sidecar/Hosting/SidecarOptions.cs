@@ -18,9 +18,10 @@ namespace Ccr.Sidecar;
 /// <param name="Program">The address of the service's program.</param>
 /// <param name="Health">Where the probes and the metrics are.</param>
 /// <param name="Replicas">The standbys for ordinary sessions.</param>
+/// <param name="Messages">The database of the messages.</param>
 internal sealed record SidecarOptions(
     string Control, int PostgreSql, int Calls, string? Listen, Uri? Program, string? Health,
-    IReadOnlyList<ReplicaOptions> Replicas)
+    IReadOnlyList<ReplicaOptions> Replicas, string? Messages)
 {
     public const string Section = "Sidecar";
 
@@ -30,7 +31,7 @@ internal sealed record SidecarOptions(
     private static readonly string[] Names =
     [
         nameof(Control), nameof(PostgreSql), nameof(Calls), nameof(Listen), nameof(Program), nameof(Health),
-        nameof(Replicas),
+        nameof(Replicas), nameof(Messages),
     ];
 
     private static readonly string[] NamesOfCcr = ["Application", "Databases", "ServeAs", "Services"];
@@ -73,7 +74,8 @@ internal sealed record SidecarOptions(
         return new(
             control, Port(section, nameof(PostgreSql), 5433), Port(section, nameof(Calls), 3500),
             listen, address, Url(section, nameof(Health)),
-            [.. section.GetSection(nameof(Replicas)).GetChildren().Select(ReplicaOptions.Read)]);
+            [.. section.GetSection(nameof(Replicas)).GetChildren().Select(ReplicaOptions.Read)],
+            Text(section, nameof(Messages)));
     }
 
     /// <summary>Checks the section "Ccr" for what a sidecar needs, and for what it cannot do.</summary>
@@ -84,8 +86,10 @@ internal sealed record SidecarOptions(
             "Set Ccr:Application to the name of your application. Its replicas share that name, and no other has it. "
             + "See --help.");
         Require(
-            ccr.Settings.ServeAs is null == Listen is null && Listen is null == Program is null,
-            $"A service needs all of Ccr:ServeAs, {Section}:Listen and {Section}:Program.");
+            ccr.Settings.ServeAs is null == Listen is null
+            && (Listen is null ? Program is null || Messages is not null : Program is not null),
+            $"A service needs all of Ccr:ServeAs, {Section}:Listen and {Section}:Program. For its own messages, a "
+            + $"program needs only {Section}:Program and {Section}:Messages.");
         foreach (ReplicaOptions replica in Replicas)
         {
             Require(

@@ -19,7 +19,7 @@ internal sealed class SidecarService(IServiceProvider services, SidecarOptions o
     : IHostedLifecycleService, IAsyncDisposable
 {
     private readonly ILogger _logger = services.GetRequiredService<ILoggerFactory>().CreateLogger(SidecarHost.Name);
-    private readonly OpenAttempts _attempts = new();
+    private readonly OpenAttempts _attempts = services.GetRequiredService<OpenAttempts>();
     private readonly Stack<IDisposable> _parts = [];
     private readonly Stack<WebServer> _servers = [];
 

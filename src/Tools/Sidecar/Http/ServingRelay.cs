@@ -3,6 +3,7 @@ using System.Runtime.ExceptionServices;
 using System.Transactions;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
+using Ccr.Sidecar.Messages;
 using Microsoft.AspNetCore.Http;
 
 namespace Ccr.Sidecar;
@@ -79,6 +80,11 @@ internal sealed class ServingRelay(CcrRuntime ccr, OpenAttempts attempts, Progra
         using HttpRequestMessage request = HttpMessages.RequestOf(
             http.Request, program.Of(http.Request), await HttpMessages.ReadBodyAsync(http, http.RequestAborted));
         program.Direct(request, http);
+        if (http.Request.Headers[MessageDelivery.Header] is [{ } message])
+        {
+            request.Headers.TryAddWithoutValidation(MessageDelivery.Header, message);
+        }
+
         HttpResponseMessage? response = null;
         Exception? reason = null;
         BranchContext branch = TransactionContext.Locate().Request!.Branch;

@@ -6,7 +6,9 @@ using Ccr.Databases.Contracts.Scanning;
 using Ccr.Databases.Engines.PostgreSql;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
+using Ccr.Sidecar.Messages;
 using Ccr.Sidecar.PostgreSql;
+using Microsoft.Extensions.DependencyInjection;
 using Npgsql;
 
 namespace Ccr.Sidecar;
@@ -66,6 +68,9 @@ internal sealed class LentSession
 
     public SessionTurn Turn { get; } = new();
 
+    /// <summary>Null unless this is the database of Sidecar:Messages.</summary>
+    public SendingBranch? Messages { get; private set; }
+
     /// <summary>Use it only in <see cref="RunAsync"/>.</summary>
     public Wire Wire { get; }
 
@@ -74,7 +79,7 @@ internal sealed class LentSession
     {
         XaConnection connection = await ccr.OpenAsync(database, cancellation).AsTask().WaitAsync(cancellation);
         connection.Branch.ThrowUnlessConnected();
-        return await OfBranch.GetOrAdd(connection.Branch, _ => new(() => BeginAsync(connection))).Value
+        return await OfBranch.GetOrAdd(connection.Branch, _ => new(() => BeginAsync(ccr, connection))).Value
             .WaitAsync(cancellation);
     }
 
@@ -135,7 +140,7 @@ internal sealed class LentSession
         return new CcrRefusedException(why);
     }
 
-    private static async Task<LentSession> BeginAsync(XaConnection connection)
+    private static async Task<LentSession> BeginAsync(CcrRuntime ccr, XaConnection connection)
     {
         // A pooler's session may need a tag, which takes a query.
         XaDatabase database = connection.Branch.Where;
@@ -148,7 +153,13 @@ internal sealed class LentSession
             await command.ExecuteNonQueryAsync(CancellationToken.None);
         }
 
-        return new(connection, hasSnapshot: needsTag);
+        LentSession session = new(connection, hasSnapshot: needsTag);
+        if (ccr.Setup.Container?.GetService<SentMessages>() is { } sent)
+        {
+            session.Messages = await sent.JoinAsync(connection, session);
+        }
+
+        return session;
     }
 
     private static Dictionary<string, string> ParametersOf(NpgsqlConnection connection) =>

@@ -23,6 +23,9 @@ internal sealed class SharedSession(
     /// <summary>Tells the branch what its commit depends on, and which routines are called.</summary>
     public Action<CommitEffects, IEnumerable<string>> NoteEffects { get; init; } = static (_, _) => { };
 
+    /// <summary>Gets the routines that a statement may call.</summary>
+    public Action<string[]>? NoteRoutines { get; set; }
+
     /// <summary>The responses to Npgsql's own BEGIN, which come before those to the first connection.</summary>
     public int ForeignResponses { get; set; }
 
@@ -74,6 +77,7 @@ internal sealed class SharedSession(
         if (statement is not { Commit: CommitEffects.None, Routines: [] })
         {
             NoteEffects(statement.Commit & (CommitEffects.Locks | CommitEffects.Notifies), statement.Routines);
+            NoteRoutines?.Invoke(statement.Routines);
         }
     }
 

@@ -24,7 +24,7 @@ public sealed class SidecarApp(string name, PostgreSqlCluster server) : App(name
 
     public async Task StartAsync(string[] settings)
     {
-        if (settings.Contains($"Ccr:ServeAs={Name}"))
+        if (settings.Contains($"Ccr:ServeAs={Name}") || settings.Contains("Sidecar:Messages=own"))
         {
             _program.Run(http => HandleAsync(WorkOf(http.Request.Headers[Work.Header]), http));
             await _program.StartAsync();
