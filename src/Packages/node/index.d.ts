@@ -42,3 +42,26 @@ export function onEnded(listener: (outcome: Outcome, id: string) => unknown): ()
 
 /** The token of the current transaction, or undefined for ordinary work. */
 export function token(): string | undefined;
+
+/**
+ * Runs SQL in the database of Sidecar:Messages, and returns its rows. It is a client or a pool of `pg`, Sequelize,
+ * TypeORM's manager, or a function such as `sql => trx.raw(sql)`.
+ */
+export type Database = { query(sql: string): PromiseLike<unknown> } | ((sql: string) => PromiseLike<unknown>);
+
+export interface SendOptions {
+  /** Messages with the same key arrive in commit order. The key is locked until the commit. */
+  key?: string;
+  /** The earliest time of delivery. */
+  notBefore?: Date;
+}
+
+/** Sends a message to 'NAME/PATH' if the transaction commits, and returns its ID. Any body but a string is JSON. */
+export function send(db: Database, destination: string, body: unknown, options?: SendOptions): Promise<string>;
+
+/**
+ * Makes a call that a rollback cannot undo. The message is delivered unless the call returns and its work commits.
+ * The call gets a new key for the provider, which the message has in the header ccr-message.
+ */
+export function compensated<T>(
+  db: Database, destination: string, body: unknown, call: (key: string) => T): Promise<Awaited<T>>;

@@ -45,7 +45,7 @@ final class Caller {
         }
     }
 
-    private static <T> T finished(T result) {
+    static <T> T finished(T result) {
         if (result instanceof Future || result instanceof CompletionStage || result instanceof Flow.Publisher
                 || Libraries.isA(result, "org.reactivestreams.Publisher")) {
             throw new IllegalArgumentException("The work has returned a " + result.getClass().getName()

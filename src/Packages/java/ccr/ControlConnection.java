@@ -22,10 +22,15 @@ final class ControlConnection implements AutoCloseable {
 
     /** Connects, and sends the first line. */
     Reply begin(Map<String, ?> fields) {
+        return begin(fields, null);
+    }
+
+    /** The same with a body, which follows the line. */
+    Reply begin(Map<String, ?> fields, String body) {
         StringBuilder line = new StringBuilder("{\"version\":1");
         fields.forEach((name, value) ->
             line.append(",\"%s\":\"%s\"".formatted(name, value.toString().replaceAll("[\"\\\\\\p{Cntrl}]", "?"))));
-        return exchange(line + "}", false);
+        return exchange(line + (body == null ? "}" : ",\"bytes\":" + body.getBytes(UTF_8).length + "}\n" + body), false);
     }
 
     Reply commit() {

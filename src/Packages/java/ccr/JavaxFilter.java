@@ -28,9 +28,10 @@ public final class JavaxFilter implements Filter {
         HttpServletRequest request = (HttpServletRequest) in;
         HttpServletResponse response = (HttpServletResponse) out;
         String token = request.getHeader(Ccr.HEADER);
-        if (token == null || Scope.current() != null) {
+        boolean isMessage = request.getHeader(Requests.MESSAGE_HEADER) != null;
+        if ((token == null && !isMessage) || Scope.current() != null) {
             chain.doFilter(request, response);
-        } else if (!Requests.isToken(token)) {
+        } else if (!Requests.isToken(token, isMessage)) {
             response.sendError(HttpServletResponse.SC_BAD_REQUEST, Requests.NO_TOKEN);
         } else {
             if (Drivers.areCovered()) {

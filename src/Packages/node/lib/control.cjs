@@ -47,6 +47,10 @@ class Control {
     }
   }
 
+  close() {
+    this.#socket.destroy();
+  }
+
   release() {
     if (this.#socket.destroyed || kept.length >= KEPT_MAX) {
       this.#socket.destroy();
@@ -84,4 +88,13 @@ async function watch(token) {
   return { outcome: control.read().then(last => (last ?? UNKNOWN).state).finally(() => control.release()) };
 }
 
-module.exports = { transact, watch };
+/** Lets the sidecar store a compensation. The request has a connection of its own, because it is never repeated. */
+async function compensate(fields, body) {
+  const control = new Control();
+  control.send(`${JSON.stringify({ ...fields, version: VERSION, bytes: Buffer.byteLength(body) })}\n${body}`);
+  const reply = await control.read() ?? lost();
+  control.close();
+  if (reply.state !== 'stored') throw new Error(reply.error);
+}
+
+module.exports = { compensate, transact, watch };

@@ -6,7 +6,7 @@ const { patchStaticImports } = require('./loading.cjs');
 const { wrap } = require('./patching.cjs');
 const { Scope, bound, outside } = require('./scope.cjs');
 
-const READS = ['GET', 'HEAD', 'OPTIONS', 'QUERY'];
+const READS = ['GET', 'HEAD', 'OPTIONS', 'QUERY'], MESSAGE = 'ccr-message';
 const scopeOfRequest = new WeakMap();
 
 /**
@@ -16,7 +16,9 @@ const scopeOfRequest = new WeakMap();
 const outcomeOfTransaction = new Map();
 
 function middleware(request, response, next) {
-  const token = request.headers[HEADER], id = request.headers[`${HEADER}-id`];
+  // Only the sidecar has a token for a message.
+  const token = request.headers[HEADER] ?? (MESSAGE in request.headers ? '' : undefined);
+  const id = request.headers[`${HEADER}-id`];
   if (token === undefined) return outside(next);
   if (scopeOfRequest.has(request)) return scopeOfRequest.get(request).enter(next);
   if (!/^[\w-]+$/.test(token)) return refuse(response, 400, `The header ${HEADER} is not a token.`);
@@ -27,7 +29,7 @@ function middleware(request, response, next) {
 }
 
 async function serve(scope, request, response, next) {
-  const shared = outcomeOfTransaction.get(scope.id);
+  const shared = MESSAGE in request.headers ? undefined : outcomeOfTransaction.get(scope.id);
   const { outcome, error } = shared ? { outcome: shared } : await watch(scope.token);
   if (!outcome) return refuse(response, 500, `The request cannot join its transaction. ${error}`);
 

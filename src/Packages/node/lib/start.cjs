@@ -2,6 +2,7 @@
 // Patches the process, and has the package's functions.
 const { addTokenToCalls } = require('./calls.cjs');
 const { patchLibraries } = require('./loading.cjs');
+const { send, compensated } = require('./messages.cjs');
 const { middleware } = require('./middleware.cjs');
 const { refuseOtherConnections } = require('./other-drivers.cjs');
 const { run } = require('./run.cjs');
@@ -13,4 +14,4 @@ refuseOtherConnections();
 addTokenToCalls();
 freeIntervals();
 
-module.exports = { run, middleware, afterCommit, onEnded, token };
+module.exports = { run, middleware, afterCommit, onEnded, token, send, compensated };

@@ -2,7 +2,7 @@
 import asyncio
 import contextlib
 import re
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator
 from concurrent.futures import Future
 from typing import TypeVar
 
@@ -13,6 +13,12 @@ from ccr._threads import in_thread, promise, running_loop
 T = TypeVar("T")
 HEADER = "ccr-transaction"
 NO_TOKEN = f"The header {HEADER} is not a token."
+
+
+def token_of(header: Callable[[str], str | None]) -> str | None:
+    """The token of a request with these headers. A message without one gets an empty token, which is refused."""
+    token = header(HEADER)
+    return "" if token is None and header("ccr-message") is not None else token
 
 
 def is_token(value: str) -> bool:

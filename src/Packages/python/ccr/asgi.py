@@ -3,7 +3,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, MutableMapping
 from typing import Any
 
-from ccr._serving import HEADER, NO_TOKEN, aserving, is_token, while_open
+from ccr._serving import HEADER, NO_TOKEN, aserving, is_token, token_of, while_open
 
 Message = MutableMapping[str, Any]
 Receive = Callable[[], Awaitable[Message]]
@@ -17,7 +17,7 @@ class Middleware:
         self.app = app
 
     async def __call__(self, scope: Message, receive: Receive, send: Send) -> None:
-        token = _header(scope, HEADER)
+        token = token_of(lambda name: _header(scope, name))
         if token is None:
             async with aserving(None, None):
                 await self.app(scope, receive, send)

@@ -3,7 +3,7 @@ import importlib
 from collections.abc import AsyncIterator, Callable
 from typing import Any
 
-from ccr._serving import HEADER, NO_TOKEN, aserving, is_token, serving, while_open
+from ccr._serving import HEADER, NO_TOKEN, aserving, is_token, serving, token_of, while_open
 
 _http = importlib.import_module("django.http")
 _sync = importlib.import_module("asgiref.sync")
@@ -13,7 +13,7 @@ def middleware(get_response: Callable[[Any], Any]) -> Callable[[Any], Any]:
     """Serves WSGI and ASGI. It reads a stream to its end, because the stream's queries belong to the transaction."""
 
     def handle(request: Any) -> Any:
-        if (token := request.headers.get(HEADER)) is not None and not is_token(token):
+        if (token := token_of(request.headers.get)) is not None and not is_token(token):
             return _http.HttpResponseBadRequest(NO_TOKEN)
         with serving(token, request.headers.get(f"{HEADER}-id")):
             response = get_response(request)
@@ -25,7 +25,7 @@ def middleware(get_response: Callable[[Any], Any]) -> Callable[[Any], Any]:
         return response
 
     async def ahandle(request: Any) -> Any:
-        if (token := request.headers.get(HEADER)) is not None and not is_token(token):
+        if (token := token_of(request.headers.get)) is not None and not is_token(token):
             return _http.HttpResponseBadRequest(NO_TOKEN)
         async with aserving(token, request.headers.get(f"{HEADER}-id")):
             response = await get_response(request)

@@ -3,7 +3,7 @@ from collections.abc import Callable, Iterable
 from typing import Any
 from wsgiref.types import StartResponse, WSGIApplication, WSGIEnvironment
 
-from ccr._serving import HEADER, NO_TOKEN, is_token, serving, while_open
+from ccr._serving import HEADER, NO_TOKEN, is_token, serving, token_of, while_open
 
 
 class Middleware:
@@ -13,7 +13,7 @@ class Middleware:
         self.app = app
 
     def __call__(self, environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
-        token = environ.get("HTTP_CCR_TRANSACTION")
+        token = token_of(lambda name: environ.get(f"HTTP_{name.upper().replace('-', '_')}"))
         if token is None:
             return self.app(environ, start_response)
         if not is_token(token):

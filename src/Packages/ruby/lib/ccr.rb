@@ -7,6 +7,7 @@ require_relative "ccr/host"
 require_relative "ccr/sidecar"
 require_relative "ccr/scope"
 require_relative "ccr/run"
+require_relative "ccr/messages"
 require_relative "ccr/middleware"
 require_relative "ccr/calls"
 require_relative "ccr/driver"
@@ -20,6 +21,16 @@ module Ccr
 
     # The current transaction's token. After the end of its request or its run, this waits for the outcome.
     def token = Scope.current&.await_token
+
+    # Sends a message if the connection's transaction commits, and returns its ID. Any body but a string is JSON.
+    # db is a connection of Active Record or pg, or a database of Sequel.
+    def send_message(db, destination, body, key: nil, not_before: nil)
+      Messages.add(db, destination, body, key, not_before)
+    end
+
+    # Yields a new key for a call that a rollback cannot undo. The message has that key in the header ccr-message. It is
+    # delivered unless the block ends normally and its work commits.
+    def compensated(db, destination, body, &) = Messages.compensated(db, destination, body, &)
 
     # Runs the block after the real commit, or at once outside a transaction.
     def after_commit(&hook)

@@ -44,6 +44,9 @@ public sealed class Stage : IAsyncLifetime
 
     public Servers Servers { get; } = new();
 
+    /// <summary>Further settings of the application's sidecar.</summary>
+    public string[] Settings { get; init; } = [];
+
     public SidecarProcess Caller { get; private set; } = null!;
 
     public SidecarProcess Sidecar { get; private set; } = null!;
@@ -73,9 +76,12 @@ public sealed class Stage : IAsyncLifetime
         _billingSidecar = await SidecarProcess.StartAsync(
             "billing", Servers.Setting("accounts"), "Ccr:ServeAs=billing", $"Sidecar:Program={_billing.Urls.First()}");
         Sidecar = await SidecarProcess.StartAsync(
-            "app", Servers.Setting("orders"), Servers.Setting("stock"), Servers.Setting(Database),
-            $"Ccr:Services:billing={_billingSidecar.Url}", "Ccr:ServeAs=app",
-            $"Sidecar:Program=http://127.0.0.1:{Port}");
+            "app",
+            [
+                Servers.Setting("orders"), Servers.Setting("stock"), Servers.Setting(Database),
+                $"Ccr:Services:billing={_billingSidecar.Url}", "Ccr:ServeAs=app",
+                $"Sidecar:Program=http://127.0.0.1:{Port}", .. Settings,
+            ]);
         Caller = await SidecarProcess.StartAsync(
             "shop", Servers.Setting("accounts"), $"Ccr:Services:app={Sidecar.Url}");
     }

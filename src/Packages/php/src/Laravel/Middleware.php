@@ -24,7 +24,7 @@ final class Middleware
     public function handle(Request $request, Closure $next): Response
     {
         Scope::enter(null); // A worker of Octane still has the scope of its last request.
-        $token = $request->header(Ccr::HEADER);
+        $token = $request->header(Ccr::HEADER, $request->hasHeader('ccr-message') ? '' : null); // A message needs one.
         if ($token === null) {
             return $next($request);
         }

@@ -14,7 +14,7 @@ module Ccr
     end
 
     def call(env)
-      token = env["HTTP_CCR_TRANSACTION"]
+      token = env["HTTP_CCR_TRANSACTION"] || (env["HTTP_CCR_MESSAGE"] && "") # a message needs a token
       return Scope.with(nil) { @app.call(env) } unless token
       return refuse(400, "The header #{HEADER} is not a token.") unless token.match?(/\A[\w-]+\z/)
 

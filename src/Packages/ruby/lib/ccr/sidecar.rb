@@ -9,10 +9,11 @@ module Ccr
     FAILED = { "state" => "failed", "error" => "No connection to the sidecar. The transaction did not commit." }.freeze
     UNKNOWN = { "state" => "unknown", "error" => "No answer from the sidecar. The work may have committed." }.freeze
 
-    # Sends the first line, and returns the reply.
-    def start(first)
+    # Sends the first line and any body, and returns the reply.
+    def start(first, body = nil)
       @socket = UNIXSocket.new(ENV.fetch("CCR_SOCKET", "ccr.sock"))
       say(JSON.generate({ version: 1, **first }))
+      say(body) if body
       read(FAILED)
     rescue SystemCallError => e
       FAILED.merge("error" => "#{FAILED['error']} Check CCR_SOCKET: #{e.message}")

@@ -3,7 +3,10 @@ import ccr.*;
 import com.zaxxer.hikari.HikariDataSource;
 import jakarta.servlet.ServletException;
 import jakarta.servlet.http.*;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.sql.SQLException;
+import java.time.Instant;
 import javax.sql.DataSource;
 import org.apache.catalina.Context;
 import org.apache.catalina.startup.Tomcat;
@@ -42,6 +45,10 @@ public class TomcatApp extends HttpServlet {
             switch (request.getRequestURI()) {
                 case "/join" -> orders = Ccr.join(POOL);
                 case "/async" -> request.startAsync().complete();
+                case "/order" -> response.getWriter().print(order(id, request.getParameter("text")));
+                case "/receipts" -> insert("INSERT INTO receipts VALUES (?, now())", bodyOf(request));
+                case "/refunds" -> System.err.println(
+                    "refunded " + bodyOf(request).split(" ")[0] + " " + request.getHeader("ccr-message"));
                 case "/late" -> {
                     write(id);
                     response.getOutputStream().close();
@@ -63,10 +70,39 @@ public class TomcatApp extends HttpServlet {
         }
     }
 
+    /** The order of PackageTests. */
+    static String order(String id, String text) {
+        if (orders == POOL) {
+            orders = Ccr.join(POOL);
+        }
+        try {
+            return Ccr.run(() -> {
+                try (var db = orders.getConnection()) {
+                    Messages.compensated(db, "app/refunds", text, key -> System.err.printf("charged %s %s%n", id, key));
+                    Messages.send(db, "app/receipts", text, id, Instant.now().plusSeconds(3));
+                    Messages.send(db, "app/receipts", text);
+                }
+                if (id.endsWith("undone")) {
+                    throw new IllegalStateException("The work has failed.");
+                }
+                return "committed";
+            });
+        } catch (TransactionError | SQLException error) {
+            return "failed";
+        }
+    }
+
+    static String bodyOf(HttpServletRequest request) throws IOException {
+        return new String(request.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+    }
+
     static void write(String id) throws SQLException {
-        try (var connection = orders.getConnection();
-                var insert = connection.prepareStatement("INSERT INTO ledger VALUES (?)")) {
-            insert.setString(1, id);
+        insert("INSERT INTO ledger VALUES (?)", id);
+    }
+
+    static void insert(String sql, String value) throws SQLException {
+        try (var connection = orders.getConnection(); var insert = connection.prepareStatement(sql)) {
+            insert.setString(1, value);
             insert.execute();
         }
     }

@@ -2,7 +2,7 @@
 
 // The application of FrameworkTest, in Laravel.
 
-use Ccr\{Ccr, TransactionException};
+use Ccr\{Ccr, Messages, TransactionException};
 use Illuminate\Contracts;
 use Illuminate\Database\Eloquent\Model;
 use Illuminate\Foundation;
@@ -165,6 +165,20 @@ Route::post('run', function () {
         Entry::create(['id' => request('id') . '-after']);
     }
 });
+
+// The paths of PackageTests.
+Route::post('order', fn () => rescue(fn () => Ccr::run(function () {
+    [$db, $id, $text] = [DB::connection(), request('id'), request('text')];
+    Messages::compensated($db, 'app/refunds', compact('id', 'text'), fn ($key) => say("charged $id $key"));
+    Messages::send($db, 'app/receipts', $text, key: $id, notBefore: new DateTime('+3 seconds'));
+    Messages::send($db, 'app/receipts', $text);
+    return str_ends_with($id, 'undone') ? throw new Exception('The work has failed.') : 'committed';
+}), fn ($error) => $error->state->value, report: false));
+Route::post('receipts', function () {
+    DB::insert('INSERT INTO receipts VALUES (?, now())', [request()->getContent()]);
+});
+Route::post('refunds', fn () => say('refunded ' . request('id') . ' ' . request()->header('ccr-message')));
+
 Route::post('stream', fn () => response()->stream('work'));
 Route::post('late', function () use ($app) {
     $app->terminating(function () {
