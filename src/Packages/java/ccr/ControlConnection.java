@@ -30,7 +30,8 @@ final class ControlConnection implements AutoCloseable {
         StringBuilder line = new StringBuilder("{\"version\":1");
         fields.forEach((name, value) ->
             line.append(",\"%s\":\"%s\"".formatted(name, value.toString().replaceAll("[\"\\\\\\p{Cntrl}]", "?"))));
-        return exchange(line + (body == null ? "}" : ",\"bytes\":" + body.getBytes(UTF_8).length + "}\n" + body), false);
+        String end = body == null ? "}" : ",\"bytes\":" + body.getBytes(UTF_8).length + "}\n" + body;
+        return exchange(line + end, false);
     }
 
     Reply commit() {

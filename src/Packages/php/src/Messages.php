@@ -28,7 +28,7 @@ final class Messages
      * Makes a call that a rollback cannot undo. The message is delivered unless the call returns and its work commits.
      *
      * @template T
-     * @param callable(string): T $call Gets a new key for the provider, which the message has in the header ccr-message.
+     * @param callable(string): T $call Gets a new key for the provider. The message has it in ccr-message.
      * @return T
      */
     public static function compensated(ConnectionInterface $db, string $destination, mixed $body, callable $call): mixed

@@ -62,7 +62,9 @@ internal static class SetupScripts
     private static string PostgreSql(string user, bool messages)
     {
         string role = SqlText.Name(user);
-        string[] tables = ["decisions", "slots", "log", .. MessageTables(messages, "outbox_servers", "outbox_receivers")];
+        string definitions = $"{DefinitionsOf(new PostgreSqlMessages())}{SendFunctions.Tables.Definitions};\n";
+        string[] tables =
+            ["decisions", "slots", "log", .. MessageTables(messages, "outbox_servers", SendFunctions.Receivers)];
         string grants = string.Concat(tables.Select(table => $"GRANT {Rights} ON ccr.{table} TO {role};\n"))
             + (messages ? $"GRANT SELECT ON ALL SEQUENCES IN SCHEMA ccr TO {role}; -- for backups\n" : "");
         return $"""
@@ -70,7 +72,7 @@ internal static class SetupScripts
             {(user == "ccr" ? SchemaForRoleCcr : "CREATE SCHEMA IF NOT EXISTS ccr;")}
             {DecisionTableSetup.Table};
             {PostgreSqlStore.Tables};
-            {(messages ? $"{DefinitionsOf(new PostgreSqlMessages())}{SendFunctions.Tables.Definitions};\n" : "")}
+            {(messages ? definitions : "")}
             GRANT USAGE ON SCHEMA ccr TO {role};
             {grants}-- Ccr reads other sessions, and the positions of standbys.
             GRANT pg_read_all_stats TO {role};

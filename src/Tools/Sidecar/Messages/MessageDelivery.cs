@@ -49,7 +49,8 @@ internal sealed partial class MessageDelivery(CcrRuntime ccr, OpenAttempts attem
             Content = new ReadOnlyMemoryContent(message.Body),
         };
         request.Content.Headers.TryAddWithoutValidation(
-            SendFunctions.ContentType, message.Headers.GetValueOrDefault(SendFunctions.ContentType, "application/json"));
+            SendFunctions.ContentType,
+            message.Headers.GetValueOrDefault(SendFunctions.ContentType, "application/json"));
         request.Headers.Add(Header, message.Id);
         SidecarSpans.PassOn(request);
         return request;

@@ -83,7 +83,8 @@ internal sealed class SentMessages(CcrRuntime ccr) : BackgroundService
             }
 
             news = news is { IsCompleted: false } ? news : _committed.Reader.WaitToReadAsync(stoppingToken).AsTask();
-            await ((Task)news).WaitAsync(Interval, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)news).WaitAsync(Interval, stoppingToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

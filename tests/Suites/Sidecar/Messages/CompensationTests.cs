@@ -19,7 +19,8 @@ public sealed class CompensationTests(Messaging apps, ITestOutputHelper output) 
         {
             await CallAsync(work, "shop/kept");
             await work.CallAsync("billing/call");
-            Assert.Equal("stored", (await StoreAsync(work, key = await work.ScalarAsync(Begin), "shop/threw", large)).State);
+            key = await work.ScalarAsync(Begin);
+            Assert.Equal("stored", (await StoreAsync(work, key, "shop/threw", large)).State);
         })).AssertCommitted();
         (await Shop.RunAsync(async work =>
         {

@@ -61,7 +61,8 @@ public abstract class MessagingTest(Messaging apps, ITestOutputHelper output) : 
         using StreamReader body = new(http.Request.Body);
         await App.InsertAsync(work, http);
         Deliveries.Enqueue(new(
-            App.IdOf(http), http.Request.Headers["ccr-message"], await body.ReadToEndAsync(), http.Request.ContentType));
+            App.IdOf(http), http.Request.Headers["ccr-message"], await body.ReadToEndAsync(),
+            http.Request.ContentType));
     }
 
     /// <summary>Runs SQL in an ordinary session of the shop's database.</summary>
