@@ -175,7 +175,7 @@ internal static class SendFunctions
 
             INSERT INTO ccr.outbox_jobs (
                 application, id, destination, headers, body, action, origin, lane, target, compensates, message_key,
-                key_hash, due_ms, created_at, retry_at)
+                key_hash, due_ms, needs_inbox, created_at, retry_at)
             VALUES (
                 v_application, v_id, destination,
                 json_strip_nulls(json_build_object('{{ContentType}}', content_type))::text, v_body, '',
@@ -184,7 +184,7 @@ internal static class SendFunctions
                 '{{JobTable.Unsettled}}',
                 CASE WHEN key IS NULL OR not_before IS NULL THEN '{{JobTable.LaneOf("")}}' || v_name
                     ELSE '{{JobTable.DueLocally}}' END,
-                false, key, v_hash, v_due, greatest(clock_timestamp(), not_before), now());
+                false, key, v_hash, v_due, false, greatest(clock_timestamp(), not_before), now());
             RETURN v_id;
         END $ccr$;
         """;
