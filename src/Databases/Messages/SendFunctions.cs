@@ -105,7 +105,7 @@ internal static class SendFunctions
         END $ccr$;
         """;
 
-    private static readonly PostgreSqlMessages Statements = new();
+    private static readonly MessageSql Statements = new DatabaseKinds().Find("postgresql")!.Messages!;
 
     public static MessageTables Tables { get; } = new(
         Statements, "function ccr.send",
