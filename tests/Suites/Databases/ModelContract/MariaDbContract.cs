@@ -54,6 +54,13 @@ internal static class MariaDbContract
         c: UPDATE t SET id = 1 WHERE id = 3 => !1062
         c: INSERT INTO t VALUES (2, 0); SELECT id FROM t ORDER BY id => 1 | 2 | 3
         c: SELECT 1 /*M!100300 + 2 */ /*M!990000 + 4 */ => 3
+        # The job queue skips locked rows before its limit. Its marker also meets a row that is not committed.
+        b: START TRANSACTION; INSERT INTO t VALUES (5, 0); SELECT id FROM t WHERE id = 1 FOR UPDATE
+        c: SELECT id FROM t ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED => 2
+        c: SELECT id FROM t WHERE id = 5 FOR UPDATE NOWAIT => !1205
+        b: ROLLBACK
+        c: SELECT id FROM t WHERE id = 5 FOR UPDATE NOWAIT => none
+        c: SELECT CAST('1970-01-01' AS DATETIME(3)) + INTERVAL 1500 * 1000 MICROSECOND => 621355968015000000
         """;
 
     public const string SessionsAndCrash = """

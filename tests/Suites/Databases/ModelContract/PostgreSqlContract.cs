@@ -71,6 +71,12 @@ internal static class PostgreSqlContract
         b: UPDATE t SET v = 2 WHERE id = 1 AND v = 0 RETURNING v => waits
         a: COMMIT
         b: resume => none
+        # The job queue skips locked rows before its limit, and computes its times.
+        a: BEGIN; SELECT id FROM t WHERE id = 1 FOR UPDATE
+        b: SELECT id FROM t ORDER BY v, id LIMIT 1 FOR UPDATE SKIP LOCKED => 3
+        a: ROLLBACK
+        a: SELECT (extract(epoch FROM GREATEST(to_timestamp(0), to_timestamp(1500 / 1000.0))) * 1000)::bigint => 1500
+        a: SELECT (extract(epoch FROM LEAST(1 + 2000 / 4000.0, 5 << 1) * interval '1 second') * 1000)::bigint => 1500
         """;
 
     public const string Sessions = """

@@ -11,7 +11,7 @@ public sealed class ApplicationTests
         "told Committed", "told RolledBack", "told Unknown", "retry", "message delivered", "failover", "restore",
         "clone", "statements for standalone branches", "fault StandbyStall", "snapshot", "fault Promotion",
         "fault StandbyLeaves", "fault AsynchronousPromotion", "fault Switchover", "fault RestartAfterPromotion",
-        "split, reported",
+        "split, reported", "charge", "refund", "ignored error of the provider", "local handler",
         .. Enum.GetValues<Fault>().Select(fault => $"fault {fault}"),
     ];
 

@@ -11,7 +11,8 @@ internal static class MariaDbCatalog
         sql.Contains("innodb_lock_waits", StringComparison.Ordinal) ? "SELECT denied()"
         : sql.Contains("Com_xa_", StringComparison.Ordinal) ? "SHOW xa"
         : sql.StartsWith("SHOW CREATE TABLE", StringComparison.Ordinal) ? "SHOW definition"
-        : sql.Replace(KeptCreationTime.EncodedDatabase, "DATABASE()", StringComparison.Ordinal);
+        : sql.Replace(KeptCreationTime.EncodedDatabase, "DATABASE()", StringComparison.Ordinal)
+            .Replace(" ORDER BY expires_at LIMIT @limit", "", StringComparison.Ordinal);
 
     public static object Setting(Server server, string name) => name switch
     {
@@ -61,6 +62,7 @@ internal static class MariaDbCatalog
             one => new object?[] { $"Com_xa_{one.Key}", $"{one.Value}" })),
         "definition" => Relation.Of("name definition", [["t", "CREATE TABLE t (\n) ENGINE=InnoDB"]]),
         "warnings" => Relation.Of("level code message", []),
+        "OFF" => Relation.Of("name value", []), // the variables that make a session read-only
         "grants" => Relation.Of("grants", [["GRANT ALL PRIVILEGES ON *.* TO ccr"]]),
         ")" => Relation.Of("name value", [["innodb_flush_log_at_trx_commit", "1"], ["read_only", "OFF"]]),
         "status" => Relation.Of("type name status", [["InnoDB", "", string.Concat(server.Storage.Prepared.Select(one =>

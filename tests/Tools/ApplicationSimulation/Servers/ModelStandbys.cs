@@ -8,8 +8,7 @@ internal static class ModelStandbys
     public static string Simplify(string sql) => sql
         .Replace(PostgreSqlPositions.ReadingQuery, "SELECT standby_positions()", StringComparison.Ordinal)
         .Replace(PostgreSqlPositions.TimelineQuery, "SELECT server_timeline()", StringComparison.Ordinal)
-        .Replace(PostgreSqlStandbys.Senders, "senders()", StringComparison.Ordinal)
-        .Replace(" / 1000.0)", ")", StringComparison.Ordinal);
+        .Replace(PostgreSqlStandbys.Senders, "senders()", StringComparison.Ordinal);
 
     public static string Call(Server server, string function)
     {

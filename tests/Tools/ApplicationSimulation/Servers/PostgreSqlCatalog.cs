@@ -11,7 +11,11 @@ internal static class PostgreSqlCatalog
 
     private const string Look = "system_id, started, timeline, flushed, replayed, standbys, names, waits, epoch, who";
 
+    private const string DeleteAllExpired =
+        "WITH gone AS (DELETE FROM ccr.inbox WHERE expires_at < now() RETURNING 1) SELECT count(*) FROM gone";
+
     private static readonly string ServerState = new PostgreSqlStore().ServerState;
+    private static readonly string DeleteExpired = new PostgreSqlMessages().DeleteExpired;
 
     public static string Simplify(string sql) => PostgreSqlLocks.Simplify(sql)
         ?? ModelStandbys.Simplify(sql).Replace(ServerState, "server_state()", StringComparison.Ordinal)
@@ -22,6 +26,7 @@ internal static class PostgreSqlCatalog
             .Replace(RewrittenTables.ReadBefore, "SELECT ''", StringComparison.Ordinal)
             .Replace(RewrittenTables.MayHaveChanged, PostgreSqlLocks.Rewritten, StringComparison.Ordinal)
             .Replace(CcrSchema.HiddenQuery, "SELECT 'shop', 't'", StringComparison.Ordinal)
+            .Replace(DeleteExpired, DeleteAllExpired, StringComparison.Ordinal)
             .Replace("USING (pid)", "", StringComparison.Ordinal);
 
     public static string Setting(Server server, string name) => name switch
@@ -70,7 +75,7 @@ internal static class PostgreSqlCatalog
         Server server = session.Server;
         return name switch
         {
-            "clock_timestamp" or "now" => server.Clock.Now,
+            "clock_timestamp" or "statement_timestamp" or "now" => server.Clock.Now,
             "current_database" => server.Database,
             "current_setting" => session.Setting(Values.Text(a[0])!),
             "set_config" => session.Set(Values.Text(a[0])!, Values.Text(a[1]), Values.IsTrue(a[2])),
@@ -97,7 +102,7 @@ internal static class PostgreSqlCatalog
             "server_state" => $"{server.Started.Ticks}/{Values.Text(WaitsForAll(server))}/f/"
                 + $"{Values.Text(StandbyNames(server).Length > 0)}/{StandbyNames(server)}",
             "senders" or "server_timeline" or "standby_positions" => ModelStandbys.Call(server, name),
-            "pg_sleep" => session.Pause(TimeSpan.FromMilliseconds(Values.Number(a[0]))),
+            "pg_sleep" => session.Pause(TimeSpan.FromSeconds(Convert.ToDouble(a[0]))),
             "writes_end" => WritesEnd(session),
             "lo_create" => throw session.Error(ErrorCode.Denied),
             "lock_keys" => PostgreSqlLocks.LockKeys(session, Values.Text(a[0])!),

@@ -75,6 +75,9 @@ internal sealed class Server(string host, string database, bool isPostgreSql, IS
     /// <summary>The standby receives nothing, so commits wait.</summary>
     public bool IsStandbyStalled => _standby is not null;
 
+    /// <summary>The files of a standby that may be behind, or null.</summary>
+    public Storage? StandbyFiles => Follower?.Received ?? _standby;
+
     /// <summary>The transaction that has locked a table against writers, or null.</summary>
     public Transaction? Pause => Storage.Tables[Storage.Locks].Rows.Values
         .FirstOrDefault(row => row.Owner is not null && row.Key.StartsWith(Storage.Share, StringComparison.Ordinal))

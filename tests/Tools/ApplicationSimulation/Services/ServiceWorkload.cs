@@ -106,8 +106,7 @@ internal sealed class ServiceWorkload(Deployment world, Replica replica, CcrRunt
             if (database.Name == Application.Outbox && Random.Chance(0.7))
             {
                 string? key = contends ? Application.Name : null;
-                await ccr.Outbox.SendAsync(Broker.MessageOf(row, key), cancel);
-                world.Ledger.Sent(attempt, row, key);
+                await new Workload(world, replica, ccr).SendAsync(attempt, row, key, cancel);
             }
             else if (contends)
             {

@@ -5,7 +5,7 @@ namespace Ccr.ApplicationSimulation.Sql;
 /// <summary>Compiles an expression to a delegate. It knows the syntax that Ccr uses in either dialect.</summary>
 internal sealed class ExpressionParser(Tokens tokens, QueryParser queries)
 {
-    private static readonly string[][] Arithmetic = [["||", "&"], ["+", "-"], ["*", "/", "%", "div"]];
+    private static readonly string[][] Arithmetic = [["||", "&", "<<"], ["+", "-"], ["*", "/", "%", "div"]];
 
     /// <summary>An aggregate was parsed since the caller has last cleared this.</summary>
     public bool HasAggregate { get; set; }
@@ -165,12 +165,10 @@ internal sealed class ExpressionParser(Tokens tokens, QueryParser queries)
         "case" => Case(),
         "exists" when tokens.Enclosed(Subquery) is var query => s => query(s).Rows.Count > 0,
         "interval" when tokens.Current.Kind == TokenKind.Text && Interval(tokens.Next().Text) is var span => _ => span,
-        "interval" when (Primary(), Unit(tokens.Next().Text)) is var (count, unit) => s => unit * Number(count(s)),
+        "interval" when (Binary(0), Unit(tokens.Next().Text)) is var (count, unit) =>
+            s => Calculate("*", count(s), unit),
         "array" when tokens.Take("[") && Items() is var items && tokens.Take("]") => s => items(s).ToArray(),
-        "cast" => tokens.Enclosed<Expression>(() =>
-            (Parse(), tokens.Take("as"), tokens.Next().Text) is var (value, _, type)
-                ? s => Cast(value(s), type)
-                : null!),
+        "cast" => tokens.Enclosed(Conversion),
         "extract" when tokens.Take("(", "epoch", "from") && Parse() is var time && tokens.Take(")") =>
             s => time(s) is not { } value
                 ? null
@@ -184,6 +182,17 @@ internal sealed class ExpressionParser(Tokens tokens, QueryParser queries)
         word.StartsWith("@@", StringComparison.Ordinal) ? s => s.Session.Setting(word[2..].Split('.')[^1])
         : word.Split('.') is [string alias, string column] ? s => s.Column(alias, column)
         : s => s.Column(null, word);
+
+    private Expression Conversion()
+    {
+        (Expression value, _, string type) = (Parse(), tokens.Take("as"), tokens.Next().Text);
+        if (tokens.Is("("))
+        {
+            Arguments(); // the precision
+        }
+
+        return s => Cast(value(s), type);
+    }
 
     private Expression Case()
     {

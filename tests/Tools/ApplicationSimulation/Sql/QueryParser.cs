@@ -75,7 +75,7 @@ internal sealed class QueryParser
                 }
             }
 
-            return (rows, outer.With(alias, table.Columns, null));
+            return (rows, outer.With(alias, table.Columns, null, new Row(table, "")));
         };
     }
 
@@ -96,6 +96,14 @@ internal sealed class QueryParser
     }
 
     private static string KeyOf(IEnumerable<object?> values) => string.Join('\0', values.Select(Text));
+
+    private static bool IsLocked(Scope row) => row.Row!.Owner is { } owner && owner != row.Session.Transaction;
+
+    /// <summary>InnoDB's locking reads also meet the new rows of open and prepared transactions.</summary>
+    private static IEnumerable<Scope> Uncommitted(Scope nulls) =>
+        from row in nulls.Row!.Table.Rows.Values
+        where !nulls.Session.Server.IsPostgreSql && row is { Committed: null, Pending: not null }
+        select nulls.With("", nulls.Columns, row.Pending, row);
 
     private string? Alias() => _tokens.Current is { Kind: TokenKind.Word, Text: var word } && !Reserved.Contains(word)
         ? _tokens.Next().Text
@@ -142,15 +150,21 @@ internal sealed class QueryParser
         bool hasAggregate = _expressions.HasAggregate;
         (Source from, Expression where) = (From(), Where());
         List<Expression> groups = _tokens.Take("group", "by") ? _tokens.List(_expressions.Parse) : [];
-        Expression? order = _tokens.Take("order", "by") ? _expressions.Parse() : null;
+        List<Expression> order = _tokens.Take("order", "by") ? _tokens.List(_expressions.Parse) : [];
         int direction = _tokens.Take("desc") ? -1 : 1;
         Expression? limit = _tokens.Take("limit") ? _expressions.Parse() : null;
         bool locks = _tokens.Take("for", "update") || _tokens.Take("for", "no", "key", "update");
+        (bool skipsLocked, bool failsIfLocked) = (_tokens.Take("skip", "locked"), _tokens.Take("nowait"));
         Comparer<object?> comparer = Comparer<object?>.Create((x, y) => direction * (Compare(x, y) ?? 0));
         return s =>
         {
             (List<Scope> all, Scope nulls) = from(s);
-            List<Scope> rows = all.FindAll(row => IsTrue(where(row)));
+            List<Scope> rows = all.FindAll(row => IsTrue(where(row)) && !(skipsLocked && IsLocked(row)));
+            if (failsIfLocked && rows.Concat(Uncommitted(nulls)).Any(row => IsLocked(row) && IsTrue(where(row))))
+            {
+                throw s.Session.Error(ErrorCode.LockTimeout);
+            }
+
             if (groups.Count > 0)
             {
                 rows = [.. rows.GroupBy(row => KeyOf(groups.Select(one => one(row))))
@@ -161,7 +175,8 @@ internal sealed class QueryParser
                 rows = [WithGroup(nulls, rows)];
             }
 
-            rows = order is null ? rows : [.. rows.OrderBy(row => order(row), comparer)];
+            rows = Enumerable.Reverse(order)
+                .Aggregate(rows, (sorted, key) => [.. sorted.OrderBy(row => key(row), comparer)]);
             rows = limit is null ? rows : [.. rows.Take((int)Number(limit(s)))];
             rows.ForEach(row => _ = locks && s.Session.Transaction.Lock(row.Row!));
             List<object?[]> result = rows.ConvertAll(row => project(row));

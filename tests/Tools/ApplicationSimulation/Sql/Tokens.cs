@@ -20,7 +20,7 @@ internal readonly record struct Token(TokenKind Kind, string Text, object? Value
 /// <summary>The tokens of one statement, and the parser's position in them.</summary>
 internal sealed class Tokens(List<Token> all)
 {
-    private static readonly string[] Pairs = ["::", "||", "<>", "<=", ">="];
+    private static readonly string[] Pairs = ["::", "||", "<>", "<=", ">=", "<<"];
 
     public int Position { get; set; }
 

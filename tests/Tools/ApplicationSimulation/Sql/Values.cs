@@ -36,12 +36,15 @@ internal static class Values
         ("+", _, TimeSpan span) => Time(left) + span,
         ("-", _, TimeSpan span) => Time(left) - span,
         ("-", DateTime time, _) => time - Time(right),
-        ("*", _, TimeSpan span) => span * Number(left),
+        ("*", _, TimeSpan span) => span * Convert.ToDouble(left),
+        ("/", _, decimal divisor) => Convert.ToDecimal(left) / divisor,
+        ("+", _, decimal summand) => Convert.ToDecimal(left) + summand,
         ("*", decimal factor, _) => factor * Number(right),
         ("+", _, _) => Number(left) + Number(right),
         ("-", _, _) => Number(left) - Number(right),
         ("*", _, _) => Number(left) * Number(right),
         ("%", _, _) => Number(left) % Number(right),
+        ("<<", _, _) => Number(left) << (int)Number(right),
         ("&", _, _) => Number(left) & Number(right),
         _ => Number(left) / Number(right),
     };
@@ -50,7 +53,7 @@ internal static class Values
     {
         "text" or "char" => value is bool flag ? (flag ? "true" : "false") : Text(value),
         "int" or "bigint" or "signed" or "xid8" => value is byte[] bytes ? bytes.Length : Number(value),
-        "timestamptz" => Time(value),
+        "timestamptz" or "datetime" => Time(value),
         [.., '[', ']'] when value is string list =>
             list.Trim('{', '}').Split(',', StringSplitOptions.RemoveEmptyEntries)
                 .Select(item => Cast(item, type[..^2])).ToArray(),
@@ -69,6 +72,7 @@ internal static class Values
 
     public static TimeSpan Unit(string name) => name switch
     {
+        "microsecond" => TimeSpan.FromMicroseconds(1),
         "ms" => TimeSpan.FromMilliseconds(1),
         "s" or "second" => TimeSpan.FromSeconds(1),
         "minute" or "minutes" => TimeSpan.FromMinutes(1),

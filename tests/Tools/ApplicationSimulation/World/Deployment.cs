@@ -67,6 +67,10 @@ internal sealed class Deployment : IServerClock
 
     public Broker Broker => field ??= new Broker(this);
 
+    public Payments Payments => field ??= new Payments(this);
+
+    public Receipts Receipts => field ??= new Receipts(this);
+
     public bool HasFaults { get; set; }
 
     public bool TakesCalls { get; set; } = true;

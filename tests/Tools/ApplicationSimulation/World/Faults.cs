@@ -26,7 +26,7 @@ internal sealed class Faults(Deployment world)
     private static readonly SearchValues<string> Critical = SearchValues.Create(
         [
             "PREPARE ", "PREPARED", "XA COMMIT", "; COMMIT", "(action, committed", "INTO ccr_outcomes", "ccr_log",
-            "INTO ccr.log", "INTO effects", "SELECT committed",
+            "INTO ccr.log", "INTO effects", "SELECT committed", "outbox_calls VALUES", "outbox_jobs (application, id",
         ],
         StringComparison.Ordinal);
 

@@ -75,6 +75,16 @@ internal sealed class Ledger(Action<string> fail)
     public static bool IsKept(Storage files, long row) =>
         files.Tables["effects"].Rows.GetValueOrDefault($"{row}") is { Committed: not null } or { Owner: not null };
 
+    /// <summary>True while the transaction that has inserted this row of an attempt is open or prepared.</summary>
+    public bool IsPending(Server server, long row) => EffectOf((server, row)) == Effect.Pending;
+
+    public bool IsCommitted(Attempt attempt) => EffectsOf(attempt).TrueForAll(one => one == Effect.Committed);
+
+    public bool IsCommittedAnywhere(Attempt attempt) => EffectsOf(attempt).Contains(Effect.Committed);
+
+    public string Describe(Attempt attempt) =>
+        string.Join(", ", attempt.Rows.Select(one => $"{EffectOf(one)} in {one.Server.Database}"));
+
     public Call Begin(List<Server> writes)
     {
         _calls.Add(new Call(_calls.Count + 1, writes));
@@ -136,7 +146,7 @@ internal sealed class Ledger(Action<string> fail)
             fail($"Outbox: the message of {attempt} has arrived, and its effects are {Describe(attempt)}.");
         }
 
-        if (attempt.Rows.Find(one => one.Server.Follower is { } standby && !IsKept(standby.Received, one.Id))
+        if (attempt.Rows.Find(one => one.Server.StandbyFiles is { } files && !IsKept(files, one.Id))
             is { Server: { } server })
         {
             fail($"Replication: the message of {attempt} has arrived before the standby of {server.Host} had its row.");
@@ -217,16 +227,11 @@ internal sealed class Ledger(Action<string> fail)
             : null;
     }
 
-    private bool IsCommitted(Attempt attempt) => EffectsOf(attempt).TrueForAll(one => one == Effect.Committed);
-
     /// <summary>Also true if it was committed everywhere, and a failover has made a branch prepared again.</summary>
     private bool HasCommitted(Attempt attempt) => IsCommitted(attempt)
         || (_committedBeforeFailover.Contains(attempt) && !EffectsOf(attempt).Contains(Effect.Absent));
 
     private List<Effect?> EffectsOf(Attempt attempt) => attempt.Rows.ConvertAll(EffectOf);
-
-    private string Describe(Attempt attempt) =>
-        string.Join(", ", attempt.Rows.Select(one => $"{EffectOf(one)} in {one.Server.Database}"));
 
     private Effect? EffectOf((Server Server, long Id) row) =>
         _beforeRestore.TryGetValue(row, out Effect? before) ? before

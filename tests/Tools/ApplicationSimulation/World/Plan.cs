@@ -55,6 +55,9 @@ internal sealed record ApplicationPlan(
 /// <summary>The applications and the kinds of faults that a seed draws.</summary>
 internal sealed class Plan
 {
+    /// <summary>Only one in so many seeds may have jobs, because the polls of their queue are costly.</summary>
+    private const int JobSeeds = 8, ServiceJobSeeds = 16, FirstJobSeed = 5;
+
     private Plan(Random random, ServicePlan services)
     {
         (Services, Applications, HasReaders) = (services, services.Applications, services.HasReaders);
@@ -139,6 +142,9 @@ internal sealed class Plan
 
     public bool HasConcurrentCalls { get; }
 
+    /// <summary>The applications with an outbox also make compensated calls, and have local handlers.</summary>
+    public bool HasJobs { get; private set; }
+
     /// <summary>Each replica also calls ReadAsync.</summary>
     public bool HasReaders { get; }
 
@@ -158,7 +164,20 @@ internal sealed class Plan
 
     public Trap Trap { get; }
 
-    public override string ToString() =>
+    public override string ToString() => Description + (HasJobs ? "; with jobs" : "");
+
+    public static Plan Draw(int seed, Random random, bool hasServices)
+    {
+        Plan plan = hasServices ? new Plan(random, new ServicePlan(seed, random))
+            : seed % 13 == 0 ? new Plan(random, Enum.GetValues<Promotion>()[seed / 13 % 4])
+            : seed % 13 == 6 ? new Plan(random, Enum.GetValues<Replication>()[seed / 13 % 2])
+            : new Plan(random);
+        plan.HasJobs = seed % (hasServices ? ServiceJobSeeds : JobSeeds) == FirstJobSeed
+            && plan.Services is not { IsRace: true } && plan.Applications.Exists(one => one.Outbox is not null);
+        return plan;
+    }
+
+    private string Description =>
         Services is not null ? $"{Services}{(Scenario == Scenario.Failover ? "; Failover" : "")}" :
         (Replication is not null ? $"{Replication} standbys" : Promotion is null ? $"{Scenario}"
             : $"Promotion of {Promotion}")
@@ -167,12 +186,6 @@ internal sealed class Plan
         + (Outbox is null ? "no outbox" : $"with an outbox: {Outbox}") + (AwaitsCleanup ? "; awaits cleanup" : "")
         + (HasConcurrentCalls ? "; concurrent calls" : "") + (Trap == Trap.None ? "" : $"; trap {Trap}")
         + (HasReaders ? "; with readers" : "");
-
-    public static Plan Draw(int seed, Random random, bool hasServices) =>
-        hasServices ? new Plan(random, new ServicePlan(seed, random))
-        : seed % 13 == 0 ? new Plan(random, Enum.GetValues<Promotion>()[seed / 13 % 4])
-        : seed % 13 == 6 ? new Plan(random, Enum.GetValues<Replication>()[seed / 13 % 2])
-        : new Plan(random);
 
     /// <summary>True if the plan's description has each of the texts that commas separate.</summary>
     public bool Matches(string texts) => ToString() is var plan

@@ -68,14 +68,19 @@ internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
         _world.Scheduler.Kill(Process);
     }
 
-    Task<IReadOnlyList<RejectedMessage>> IMessageSender.SendAsync(
-        IReadOnlyList<OutboxMessage> messages, CancellationToken cancellationToken)
+    /// <summary>Precedes the delivery of a message.</summary>
+    public void CheckOrigin()
     {
         if (_clone?.Database == Application.Outbox)
         {
             _world.Scheduler.Fail($"Outbox: {Name} has sent a message from a clone.");
         }
+    }
 
+    Task<IReadOnlyList<RejectedMessage>> IMessageSender.SendAsync(
+        IReadOnlyList<OutboxMessage> messages, CancellationToken cancellationToken)
+    {
+        CheckOrigin();
         return _world.Broker.TakeAsync(Name, messages, cancellationToken);
     }
 
@@ -168,6 +173,14 @@ internal sealed class Replica : ILoggerFactory, ILogger, IMessageSender
         Application.Databases.ForEach(database => Add(ccr, database));
         _ = _world.Plan.DecidesInLog ? ccr.DecideInLog().UseLogInDatabase(Application.Databases[0].Name) : ccr;
         _ = Application.Outbox is { } outbox ? ccr.AddOutbox(outbox, this) : ccr;
+        if (_world.Plan.HasJobs && Application.Outbox is not null)
+        {
+            ccr.AddHandler(Payments.Refunds, (_, message, _) => _world.Payments.RefundAsync(this, message))
+                .AddHandler(
+                    Receipts.Destination,
+                    (runtime, message, cancel) => _world.Receipts.HandleAsync(this, runtime, message, cancel));
+        }
+
         if (_world.Plan.Promotion == Promotion.DeclaredStandby)
         {
             ccr.UseConfiguration(

@@ -193,6 +193,8 @@ internal sealed class Script(Deployment world)
         for (int clean = 0; clean < 2; await PauseAsync(Second / 2))
         {
             world.Ledger.Check();
+            world.Payments.Check();
+            world.Receipts.Check();
             string? left = whatIsLeft();
             clean = left is null ? clean + 1 : 0;
             if (left is not null && world.NeedsOperator && world.Scheduler.NowUs > excusedUs)
@@ -238,8 +240,15 @@ internal sealed class Script(Deployment world)
 
         return world.Replicas.Find(one => !one.IsIdle && !one.Process.IsFrozen) is { } busy ? $"{busy.Name} is busy"
             : world.Ledger.Undelivered is { } attempt ? $"the message of {attempt} has not arrived"
-            : null;
+            : world.Payments.WhyUnsettled ?? world.Receipts.WhyUnhandled ?? WhyJobsStay();
     }
+
+    private string? WhyJobsStay() => (
+        from server in Originals
+        from table in server.Storage.Tables.Values
+        where table.Name is "ccr.outbox_jobs" or "ccr_outbox_jobs" or "ccr.outbox_calls" or "ccr_outbox_calls"
+        from row in table.Committed
+        select $"{table.Name} in {server.Host} has the row {row[0]}, {row[1]}").FirstOrDefault();
 
     /// <summary>
     /// A replica cleans a generic database only after it has used it. Only its own process deletes a standalone

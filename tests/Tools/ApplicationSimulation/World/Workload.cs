@@ -59,6 +59,24 @@ internal sealed class Workload(Deployment world, Replica replica, CcrRuntime ccr
         world.Promotions?.Answered(call);
     }
 
+    /// <summary>Follows the insertion of a row in the outbox's database. A seed with jobs may also pay.</summary>
+    public async Task SendAsync(Attempt attempt, long row, string? key, CancellationToken cancel)
+    {
+        if (world.Plan.HasJobs && Random.Chance(0.7))
+        {
+            await world.Payments.PayAsync(replica, ccr, attempt, row, cancel);
+        }
+
+        if (world.Plan.HasJobs && Random.Chance(0.7))
+        {
+            await world.Receipts.SendAsync(ccr, attempt, row, key, cancel);
+            return;
+        }
+
+        await ccr.Outbox.SendAsync(Broker.MessageOf(row, key), cancel);
+        world.Ledger.Sent(attempt, row, key);
+    }
+
     public static async Task ExecuteAsync(DbConnection connection, string sql, CancellationToken cancel)
     {
         await using DbCommand command = connection.CreateCommand();
@@ -110,9 +128,7 @@ internal sealed class Workload(Deployment world, Replica replica, CcrRuntime ccr
 
         if (sends)
         {
-            string? key = Random.Pick<string?>([null, "a", "b"]);
-            await ccr.Outbox.SendAsync(Broker.MessageOf(attempt.Number, key), cancel);
-            world.Ledger.Sent(attempt, attempt.Number, key);
+            await SendAsync(attempt, attempt.Number, Random.Pick<string?>([null, "a", "b"]), cancel);
         }
 
         await Deployment.PauseAsync(Random.Seconds(0, Random.Chance(0.1) ? 3 : 0.01));
