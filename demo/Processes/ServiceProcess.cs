@@ -3,7 +3,7 @@ using System.Diagnostics;
 namespace Ccr.Demo;
 
 /// <summary>One service of a node as a process of its own, its output in a file.</summary>
-internal sealed class ServiceProcess : IDisposable
+public sealed class ServiceProcess : IDisposable
 {
     private static readonly int KilledExitCode = OperatingSystem.IsWindows() ? -1 : 128 + 9;
 
@@ -78,6 +78,7 @@ internal sealed class ServiceProcess : IDisposable
     /// <summary>kill -9.</summary>
     public void Kill() => _process.Kill();
 
+    /// <summary>Kills the process if it still runs.</summary>
     public void Dispose()
     {
         if (!_process.HasExited)

@@ -61,6 +61,7 @@ internal sealed record DemoOptions(bool Json, bool Keep)
         error.WriteLine("  --json   ends with one JSON object; progress goes to the error stream");
         error.WriteLine("  --keep   leaves the nodes' directories, with their logs and what their services printed");
         error.WriteLine("./ccr demo messages [--json]    orders arrive by RabbitMQ, and each takes effect once");
+        error.WriteLine("./ccr demo payments             every charge gets its order or its refund");
         error.WriteLine("./ccr demo languages            a Node.js shop and a Python service lose no charge");
         error.WriteLine("./ccr demo --console [--keep]   runs transfers until Ctrl-C, and opens the web console");
         return null;

@@ -19,7 +19,7 @@ internal sealed class SeededTree(string repository, string root)
         "tests/Suites/Artemis", "tests/Suites/Runtime", "tests/Programs", "samples", "demo/Program", "deploy",
         "src", "asn1", "eng", "demo/Processes", "tests/Libraries", "tests/Suites/Core", "tests/Suites/Storage",
         "tests/Tools/Simulation", "tests/Tools/ApplicationSimulation",
-        "tests/Suites/Sidecar", "demo/Languages",
+        "tests/Suites/Sidecar", "demo/Languages", "demo/Payments",
     ];
 
     private static readonly string[] Files =
