@@ -75,9 +75,9 @@ internal sealed class ServingRelay(CcrRuntime ccr, OpenAttempts attempts, Progra
 
     private static bool IsLoss(Exception error) => error is HttpRequestException or IOException;
 
-    private async Task<HttpResponseMessage> JoinAsync(HttpContext http)
+    private async Task<HttpRequestMessage> RequestOfAsync(HttpContext http)
     {
-        using HttpRequestMessage request = HttpMessages.RequestOf(
+        HttpRequestMessage request = HttpMessages.RequestOf(
             http.Request, program.Of(http.Request), await HttpMessages.ReadBodyAsync(http, http.RequestAborted));
         program.Direct(request, http);
         if (http.Request.Headers[MessageDelivery.Header] is [{ } message])
@@ -85,6 +85,12 @@ internal sealed class ServingRelay(CcrRuntime ccr, OpenAttempts attempts, Progra
             request.Headers.TryAddWithoutValidation(MessageDelivery.Header, message);
         }
 
+        return request;
+    }
+
+    private async Task<HttpResponseMessage> JoinAsync(HttpContext http)
+    {
+        using HttpRequestMessage request = await RequestOfAsync(http);
         HttpResponseMessage? response = null;
         Exception? reason = null;
         BranchContext branch = TransactionContext.Locate().Request!.Branch;
