@@ -32,9 +32,11 @@ internal sealed class JobTable(MessageSql sql, string application) : OutboxTable
 
     /// <summary>The column created_at of a delayed message has the time at which it is due.</summary>
     public override string Pending =>
-        $"{Own} AND created_at <= {Now} AND NOT (compensates AND {Statements.AgeMs("created_at")} < {OverdueMs})";
+        $"{Own} AND created_at <= {Now} AND NOT (compensates AND lane = '{Unsettled}' AND NOT {IsOld})";
 
     public override string Revival => $"dead = false, attempts = 0, claims = 0, error = NULL, retry_at = {Now}";
+
+    private string IsOld => $"({Statements.AgeMs("created_at")} >= {OverdueMs})";
 
     private string Now => Statements.StatementTime;
 
@@ -165,14 +167,19 @@ internal sealed class JobTable(MessageSql sql, string application) : OutboxTable
     public override string Numbered(IEnumerable<long> numbers) => $"seq IN ({MessageSql.ListOf(numbers)})";
 
     public override async Task<OutboxCounts> CountAsync(
-        DbConnection connection, List<OutboxGroup> groups, Func<string, bool> isHeld, CancellationToken cancel) =>
-        groups is [] ? OutboxCounts.None
-            : await base.CountAsync(connection, groups, isHeld, cancel).ConfigureAwait(false) with
-            {
-                Overdue = (await MessageSql.NumbersAsync(
-                    connection, $"SELECT count(*) FROM {Name} WHERE {Pending} AND compensates", [], cancel)
-                    .ConfigureAwait(false))[0],
-            };
+        DbConnection connection, List<OutboxGroup> groups, Func<string, bool> isHeld, CancellationToken cancel)
+    {
+        if (groups is [])
+        {
+            return OutboxCounts.None;
+        }
+
+        OutboxCounts counts = await base.CountAsync(connection, groups, isHeld, cancel).ConfigureAwait(false);
+        return (await Sql.RowsAsync(
+            connection, $"SELECT count(*), max(error) FROM {Name} WHERE {Pending} AND compensates AND {IsOld}",
+            row => counts with { Overdue = row.Number(0), OverdueError = MessageSql.TextOf(row, 1) }, cancel)
+            .ConfigureAwait(false))[0];
+    }
 
     /// <summary>An action that was read from a row is no user's text, but it may have been edited.</summary>
     private static string ActionOf(JobRow row) => row.Action.AsSpan().ContainsAny('\'', '\\') ? "" : row.Action;

@@ -1,4 +1,5 @@
 using Ccr.Client;
+using Ccr.Protocol;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Resources.Databases;
@@ -56,6 +57,7 @@ internal static class OutboxHealth
 
         if (counts.Overdue > 0)
         {
+            why = counts.OverdueError is [_, ..] error ? Printable.Clause(error) : why;
             Add(
                 ProblemTable.CompensationOverdue, counts.Overdue,
                 $"The outbox in {name} has {Count(counts.Overdue, "overdue compensation")}. A call may have taken "

@@ -105,10 +105,14 @@ internal sealed record OutboxCounts(long Waiting, long OldestAgeMs, long Dead, l
     /// <summary>The compensations among all these that should have ended by now.</summary>
     public long Overdue { get; init; }
 
+    /// <summary>The last error of one of them, or null.</summary>
+    public string? OverdueError { get; init; }
+
     public OutboxCounts Add(OutboxCounts more) => new(
         Waiting + more.Waiting, Math.Max(OldestAgeMs, more.OldestAgeMs), Dead + more.Dead, Held + more.Held,
         Blocked + more.Blocked)
     {
         Overdue = Overdue + more.Overdue,
+        OverdueError = OverdueError ?? more.OverdueError,
     };
 }

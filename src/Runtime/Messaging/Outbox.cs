@@ -2,6 +2,7 @@ using System.Data.Common;
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Ccr.Client;
+using Ccr.Client.Ambient;
 using Ccr.Client.Escapes;
 using Ccr.Databases.Messages;
 using Ccr.Resources.Databases;
@@ -236,6 +237,13 @@ public sealed class Outbox : ICcrOutbox
 
     private async ValueTask<Writer> OpenAsync(bool usesJobs, CancellationToken cancel)
     {
+        if (TransactionContext.Locate() is WorkPlace.None)
+        {
+            throw new InvalidOperationException(
+                "The outbox needs a transaction: use it in RunAsync, in a TransactionScope, or in a request that has "
+                + "joined its caller's transaction. A driver's or a DbContext's own transaction is not enough.");
+        }
+
         MessagingParts parts = (await _runtime.PartsAsync(cancel).ConfigureAwait(false)).Messages!;
         OutboxRelay relay = parts.Outbox!;
         string origin = await relay.Origin.ProvideAsync(cancel).ConfigureAwait(false);

@@ -25,7 +25,8 @@ public sealed record OutboxMessage(string Destination, ReadOnlyMemory<byte> Body
     public IReadOnlyDictionary<string, string> Headers { get; init; } = ReadOnlyDictionary<string, string>.Empty;
 
     /// <summary>
-    /// The earliest time of delivery, by the database's clock. Until then the message does not block its key.
+    /// The earliest time of delivery, by the database's clock. Until then the message does not block its key. It is
+    /// null in a delivered message.
     /// </summary>
     public DateTimeOffset? NotBefore { get; init; }
 

@@ -38,7 +38,7 @@ internal sealed class HandlerJobRun(CcrRuntime ccr, JobQueue queue, JobHandler h
         }
 
         OutboxMessage? message = MessageHeaders.Decode(row);
-        Exception? ofProvider = null;
+        string? ofProvider = null;
         using Activity? span = message is null ? null : MessageSpans.StartHandling(handler.Name, message.Headers);
         AttemptResult result =
             await _inbox.RunAdmittedAsync(AdmitAsync, HandleAsync, null, abort).ConfigureAwait(false);
@@ -60,7 +60,7 @@ internal sealed class HandlerJobRun(CcrRuntime ccr, JobQueue queue, JobHandler h
             _ when abort.IsCancellationRequested => JobEnd.NotTried(row),
             { Outage: { } outage } => JobEnd.NotTried(row) with { Outage = outage },
             { Abandoned: null } when ofProvider is not null =>
-                new(Later(row, row.Attempts, Describe(ofProvider))) { WhyProviderDown = Describe(ofProvider) },
+                new(Later(row, row.Attempts, ofProvider)) { WhyProviderDown = ofProvider },
             _ => new(Count(row, result)),
         };
         return end with { Abandoned = result.Abandoned };
@@ -80,7 +80,9 @@ internal sealed class HandlerJobRun(CcrRuntime ccr, JobQueue queue, JobHandler h
             }
             catch (Exception e) when (IsOfProvider(e))
             {
-                ofProvider = e;
+                ofProvider = e is OperationCanceledException && cancel.IsCancellationRequested
+                    ? "The handler had sent a request, and still waited when its transaction timed out."
+                    : Describe(e);
                 throw;
             }
         }
@@ -106,6 +108,7 @@ internal sealed class HandlerJobRun(CcrRuntime ccr, JobQueue queue, JobHandler h
     {
         Exception[] causes = [.. TransientErrors.CausesOf(error)];
         return !Array.Exists(causes, cause => cause is DbException or CcrException)
+            && error is not (FileNotFoundException or DirectoryNotFoundException)
             && (Array.Exists(causes, cause => cause is BrokenCircuitException)
                 || (SenderCalls.IsOutage(error) && (WorkNeeds.Current is { HasSentRequest: true }
                     || causes[^1] is not (OperationCanceledException or TimeoutException))));

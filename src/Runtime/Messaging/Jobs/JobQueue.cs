@@ -61,7 +61,8 @@ internal sealed class JobQueue
 
     /// <summary>Why messages may wait, without a full stop. Null in a program that does not use the queue.</summary>
     public string? WhyWaiting => !_isReady ? null
-        : _settler.WhyUnproven ?? Workers.WhyWaiting ?? "Check that a running replica has the handler of each message";
+        : _settler.WhyUnproven ?? Workers.WhyWaiting
+            ?? "A handler may be slow or failing, or no running replica may have it";
 
     private long NowMs => _setup.Time.NowMs();
 

@@ -70,6 +70,7 @@ internal sealed class Lane(JobRun run, Lock guard, TimeProvider time) : IConsume
                 IsSubscribed = true,
                 WhyWaiting = WhyDown, // a provider's outage shows in the backlog, which ends with its messages
                 WaitingMs = WhyDown is null ? 0 : time.NowMs() - _waitingSinceMs,
+                Parked = 0, // dead letters count for the outbox
                 Duplicates = Duplicates,
                 Hung = [.. Hung],
             });

@@ -35,6 +35,7 @@ internal sealed class MessageCommands(CommandContext context)
         ["held"] = outbox.Counts.Held,
         ["blocked"] = outbox.Counts.Blocked,
         ["unconfirmed"] = outbox.Unconfirmed,
+        ["scheduled"] = outbox.Scheduled,
         ["overdueCompensations"] = outbox.Counts.Overdue,
     };
 
@@ -99,6 +100,7 @@ internal sealed class MessageCommands(CommandContext context)
                 $"{outbox.Application}: {counts.Waiting} unsent"
                 + (counts.Waiting > 0 ? $" (the oldest for {HealthLimits.Age(counts.OldestAgeMs)})" : "")
                 + $", {counts.Dead} dead, {counts.Held} held, {counts.Blocked} blocked by their keys."
+                + (outbox.Scheduled > 0 ? $" {outbox.Scheduled} more are not due yet." : "")
                 + (outbox.Unconfirmed > 0 ? $" The commit of {outbox.Unconfirmed} is unconfirmed." : "")
                 + (counts.Dead + counts.Held + outbox.Unconfirmed > ListedMax ? $" {ListedMax} are listed." : ""));
         }
@@ -137,7 +139,8 @@ internal sealed class MessageCommands(CommandContext context)
             {
                 confirmation.Require(
                     parse, context.Terminal,
-                    discards ? "Discarded messages are never delivered, although their transactions have committed."
+                    discards ? "Discarded messages are never delivered, although their transactions have committed. "
+                            + "A discarded compensation leaves its call in effect."
                         : $"If {database.Name} is a clone, this sends the original's messages from the clone.",
                     database.Name, verb);
             }

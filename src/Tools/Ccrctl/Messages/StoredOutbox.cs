@@ -43,6 +43,9 @@ internal sealed class StoredOutbox
     /// <summary>How many older messages have no recorded proof that their commit has finished.</summary>
     public long Unconfirmed { get; private set; }
 
+    /// <summary>The messages that are not due yet, and the compensations of transactions that may still run.</summary>
+    public long Scheduled { get; private set; }
+
     private string IsHeld => OutboxTable.HasOrigin(_held);
 
     private string IsUnconfirmed => $"(NOT dead AND NOT {IsHeld} AND action <> '' AND action NOT LIKE '%{Mark}' "
@@ -116,7 +119,8 @@ internal sealed class StoredOutbox
         foreach (OutboxTable table in _tables)
         {
             count += choice is { Unconfirmed: false, Ids: [] } ? 0 : await ChangeAsync(
-                table, $"{IsUnconfirmed} AND ({choice.Unconfirmed} OR {choice.HasId})", choice.Parameters,
+                table, $"{table.Pending} AND {IsUnconfirmed} AND ({choice.Unconfirmed} OR {choice.HasId})",
+                choice.Parameters,
                 rows => $"UPDATE {table.ByNumber} SET action = concat(action, '{Mark}') WHERE {rows}", cancel);
             count += await ChangeAsync(
                 table, Chosen(choice with { Held = false }), choice.Parameters,
@@ -145,7 +149,8 @@ internal sealed class StoredOutbox
         foreach (OutboxTable table in _tables)
         {
             // After damage, only an operator knows whether a call should be undone.
-            string ofDamage = table is JobTable ? $" OR (compensates AND {IsUnconfirmed} AND {choice.HasId})" : "";
+            string ofDamage = table is not JobTable ? ""
+                : $" OR (compensates AND {table.Pending} AND {IsUnconfirmed} AND {choice.HasId})";
             count += await ChangeAsync(
                 table, Chosen(choice) + ofDamage, choice.Parameters, rows => _sql.Delete(table.Name, rows), cancel);
         }
@@ -213,6 +218,9 @@ internal sealed class StoredOutbox
                 connection, $"SELECT count(*) FROM {table.Name} WHERE {table.Pending} AND {IsUnconfirmed}", [],
                 cancel))[0];
             List<OutboxGroup> groups = await table.GroupsAsync(connection, cancel);
+            Scheduled = table is not JobTable ? 0 : (await MessageSql.NumbersAsync(
+                connection, $"SELECT count(*) FROM {table.Name} WHERE {table.Own} AND NOT ({table.Pending})", [],
+                cancel))[0];
             counts = counts.Add(await table.CountAsync(connection, groups, _held.Contains, cancel));
         }
 

@@ -167,16 +167,14 @@ public abstract class CompensationContract(Servers servers, ITestOutputHelper ou
         }
 
         await HasRowsAsync(orders, "outbox_jobs", 1, "attempts >= 2 AND NOT dead");
-        await IsHealthyAsync(ccr);
+        Assert.Equal("delayed", (string?)(await CcrctlAsync(0, orders, "list"))!["messages"]![0]!["state"]);
+        Assert.Equal(0, await ReadingAsync(ccr, ReadingNames.CompensationsOverdue));
         await orders.AskAsync(
             $"UPDATE {Table(orders, "outbox_jobs")} SET created_at = created_at - INTERVAL '3' MINUTE");
-        await ProblemAsync(ccr, ProblemKinds.CompensationOverdue);
+        await ProblemAsync(ccr, ProblemKinds.CompensationOverdue, "declined");
         Assert.Equal(1, await ReadingAsync(ccr, ReadingNames.CompensationsOverdue));
-        Assert.Contains("declined", $"{await CcrctlAsync(0, orders, "list")}", StringComparison.Ordinal);
 
         Work = (_, _, _) => Task.CompletedTask;
-        await Until.TrueAsync(
-            async () => await CcrctlAsync(0, orders, "resend", _keys["refund"]) is not null, "it is resent");
         await IsEmptyAsync(orders);
         await IsHealthyAsync(ccr);
     }

@@ -115,7 +115,7 @@ public abstract class HandlerContract(Servers servers, ITestOutputHelper output)
     {
         Db orders = await NewAsync("orders");
         Work = (_, message, _) =>
-            Broker.TextOf(message) == "bad" ? throw new InvalidOperationException("no '東京'") : Task.CompletedTask;
+            Broker.TextOf(message) == "bad" ? throw new FileNotFoundException("no '東京'") : Task.CompletedTask;
         CcrRuntime ccr = await StartHandlingAsync(new MessageHandlerOptions { AttemptsMax = 2 }, orders);
 
         await CommitAsync(ccr, Message("bad", "k"), Message("behind", "k"), Message("other", "j"));
@@ -217,6 +217,7 @@ public abstract class HandlerContract(Servers servers, ITestOutputHelper output)
 
         await HasRowsAsync(orders, "outbox_jobs", 1);
         await Broker.HasAsync("late event");
+        Assert.Equal(1, (int)(await CcrctlAsync(0, orders, "list"))!["outboxes"]![0]!["scheduled"]!);
         Assert.Empty(early);
         Assert.Equal(["now", "late 1", "late 2"], Calls.Where(one => one.Key == "k").Select(Broker.TextOf));
         Assert.Equal(["late", "past", "warm"], Calls.Where(one => one.Key is null).Select(Broker.TextOf).Order());
