@@ -21,13 +21,16 @@ internal sealed class JobRow : OutboxRow
     /// <summary>When a delayed message is due, in milliseconds since 1970, or 0. Only its writer knows it.</summary>
     public long DueMs { get; init; }
 
+    /// <summary>True if an earlier attempt has failed.</summary>
+    public bool IsRetry { get; init; }
+
     /// <summary>The attempts that have begun and not ended since the last one that has.</summary>
     public int Claims { get; init; }
 
     public static new string Columns(MessageSql sql) =>
         "seq, id, destination, message_key, key_hash, headers, "
         + $"CASE WHEN octet_length(body) <= {InlineBytes} THEN body END, action, origin, {sql.AgeMs("created_at")}, "
-        + "attempts, target, compensates, claims, needs_inbox";
+        + "attempts, target, compensates, claims, needs_inbox, error IS NOT NULL";
 
     public static new JobRow Read(DbDataReader row) => new()
     {
@@ -46,6 +49,7 @@ internal sealed class JobRow : OutboxRow
         Compensates = row.Number(12) != 0,
         Claims = (int)row.Number(13),
         NeedsInbox = row.Number(14) != 0,
+        IsRetry = row.Number(15) != 0,
     };
 }
 

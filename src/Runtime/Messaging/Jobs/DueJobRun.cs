@@ -24,7 +24,7 @@ internal sealed class DueJobRun(CcrRuntime ccr, JobQueue queue, string lane) : J
         }
         catch (Exception e)
         {
-            return new JobEnd(Later(row, row.Attempts, Describe(e))) { WhyProviderDown = Describe(e) };
+            return new JobEnd(Later(row, row.Attempts, Describe(e)));
         }
     }
 

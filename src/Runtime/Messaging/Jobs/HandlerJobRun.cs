@@ -23,12 +23,15 @@ internal sealed class HandlerJobRun(CcrRuntime ccr, JobQueue queue, JobHandler h
         new(ccr, $"ccr-local-1:{queue.Table.HashOf(handler.Name):x16}", handler.Options.RunOptions);
 
     private readonly ConcurrentDictionary<long, MessageTally> _tallies = [];
+    private readonly ProviderOutages _providers = new(ccr.Setup.Time);
 
     public override string Lane { get; } = JobTable.LaneOf(handler.Name);
 
     public override string Subject => handler.Name;
 
     public override int Concurrency => handler.Options.Concurrency;
+
+    public override string? WhyProviderDown => _providers.Report;
 
     public override async Task<JobEnd> RunAsync(JobRow row, CancellationToken abort)
     {
@@ -37,11 +40,21 @@ internal sealed class HandlerJobRun(CcrRuntime ccr, JobQueue queue, JobHandler h
             return new(DeadLetter(row, row.Attempts, $"The process has ended {row.Claims} times while it had this."));
         }
 
+        if (row.IsRetry && _providers.WhyNoRetry(row.Destination) is { } why)
+        {
+            return new(Later(row, row.Attempts, why));
+        }
+
         OutboxMessage? message = MessageHeaders.Decode(row);
         string? ofProvider = null;
         using Activity? span = message is null ? null : MessageSpans.StartHandling(handler.Name, message.Headers);
         AttemptResult result =
             await _inbox.RunAdmittedAsync(AdmitAsync, HandleAsync, null, abort).ConfigureAwait(false);
+        if (_providers.Note(row.Destination, ofProvider))
+        {
+            JobLog.LocalHandlerWaits(Ccr.Setup.Logger, Printable.Of(row.Destination), Printable.Of(ofProvider!));
+        }
+
         if (result.Error is not { } error)
         {
             _tallies.TryRemove(row.Seq, out _);
@@ -59,8 +72,7 @@ internal sealed class HandlerJobRun(CcrRuntime ccr, JobQueue queue, JobHandler h
             { End: AttemptEnd.EffectOutside } => new(Count(row, result)),
             _ when abort.IsCancellationRequested => JobEnd.NotTried(row),
             { Outage: { } outage } => JobEnd.NotTried(row) with { Outage = outage },
-            { Abandoned: null } when ofProvider is not null =>
-                new(Later(row, row.Attempts, ofProvider)) { WhyProviderDown = ofProvider },
+            { Abandoned: null } when ofProvider is not null => new(Later(row, row.Attempts, ofProvider)),
             _ => new(Count(row, result)),
         };
         return end with { Abandoned = result.Abandoned };
@@ -90,6 +102,7 @@ internal sealed class HandlerJobRun(CcrRuntime ccr, JobQueue queue, JobHandler h
 
     public override async Task AwaitRecoveryAsync(Outage outage, CancellationToken closing)
     {
+        JobLog.LocalHandlerWaits(Ccr.Setup.Logger, Printable.Of(Subject), Printable.Of(outage.Why));
         for (int pauseMs = ProbeMsMin; !closing.IsCancellationRequested; pauseMs = Math.Min(2 * pauseMs, ProbeMsMax))
         {
             await Ccr.Setup.Time.DelayAsync(pauseMs, closing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -132,7 +145,8 @@ internal sealed class HandlerJobRun(CcrRuntime ccr, JobQueue queue, JobHandler h
 
         if (row.Attempts == 0 && tally.Attempts == 1)
         {
-            JobLog.LocalHandlerFailed(Ccr.Setup.Logger, Printable.Of(Subject), Printable.Of(row.Id), result.Error!);
+            JobLog.LocalHandlerFailed(
+                Ccr.Setup.Logger, Printable.Of(row.Destination), Printable.Of(row.Id), result.Error!);
         }
 
         return row.Compensates && tally.Attempts > row.Attempts

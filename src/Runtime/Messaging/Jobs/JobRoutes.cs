@@ -20,6 +20,9 @@ internal sealed class JobRoutes
 
     public bool NeedsContainer { get; set; }
 
+    /// <summary>The remedy for an unknown destination.</summary>
+    public string Advice { get; set; } = "call AddHandler, or AddLocalDestination if other replicas have the handler.";
+
     /// <summary>Returns the name of a destination's handler.</summary>
     public Func<string, string> HandlerOf { get; set; } = static destination => destination;
 
@@ -42,6 +45,5 @@ internal sealed class JobRoutes
         : throw new ArgumentException(
             NearestWord.Sentence(
                 $"The destination '{Printable.Of(handler)}' has no handler, and the outbox has no broker", handler,
-                [.. Local], "call AddHandler, or AddLocalDestination if other replicas have the handler."),
-            nameof(destination));
+                [.. Local], Advice));
 }

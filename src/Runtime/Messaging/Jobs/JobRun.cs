@@ -1,7 +1,6 @@
 using Ccr.Client;
 using Ccr.Databases.Messages;
 using Ccr.Messaging;
-using Ccr.Protocol;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Runtime.Messaging.Jobs;
@@ -14,8 +13,6 @@ internal sealed record JobEnd(JobFailure? Failure)
 
     /// <summary>The databases or services that a probe has found down, or null.</summary>
     public Outage? Outage { get; init; }
-
-    public string? WhyProviderDown { get; init; }
 
     /// <summary>A handler that hangs. The task completes when it returns.</summary>
     public Task? Abandoned { get; init; }
@@ -38,6 +35,9 @@ internal abstract class JobRun(CcrRuntime ccr, JobQueue queue)
 
     public abstract int Concurrency { get; }
 
+    /// <summary>Names a provider that is down, without a full stop; or null.</summary>
+    public virtual string? WhyProviderDown => null;
+
     protected CcrRuntime Ccr => ccr;
 
     protected JobTable Table => queue.Table;
@@ -47,9 +47,6 @@ internal abstract class JobRun(CcrRuntime ccr, JobQueue queue)
 
     /// <summary>Returns when an outage is over, or at the stop. Never throws.</summary>
     public virtual Task AwaitRecoveryAsync(Outage outage, CancellationToken closing) => Task.CompletedTask;
-
-    public void ReportWaiting(string why) =>
-        JobLog.LocalHandlerWaits(ccr.Setup.Logger, Printable.Of(Subject), Printable.Of(why));
 
     protected static string Describe(Exception error) => $"{error.GetType().Name}: {TransientErrors.MessageOf(error)}";
 

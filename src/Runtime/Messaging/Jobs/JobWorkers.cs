@@ -47,9 +47,9 @@ internal sealed class JobWorkers(TimeProvider time)
 
     public bool HasResults => Locked(() => _committed.Count + _failures.Count + _finishedKeys.Count > 0);
 
-    public string? WhyWaiting => Locked(() => Array.Find(Lanes, lane => lane.WhyWaiting is not null) is { } waiting
-        ? $"The handler of {waiting.Run.Subject} waits: {Printable.Clause(waiting.WhyWaiting!)}"
-        : null);
+    public string? WhyWaiting => Locked(() => Lanes.Select(lane => lane.WhyDown is { } why
+        ? $"The handler of {Printable.Of(lane.Run.Subject)} waits: {Printable.Clause(why)}"
+        : lane.Run.WhyProviderDown).OfType<string>().FirstOrDefault());
 
     private long NowMs => time.NowMs();
 
@@ -94,7 +94,7 @@ internal sealed class JobWorkers(TimeProvider time)
     public async Task WaitAsync(long untilMs, CancellationToken cancel)
     {
         long waitMs = Locked(() => Lanes.Where(lane => FreeIn(lane) > 0)
-            .Select(lane => Math.Max(lane.DueAtMs, lane.PausedUntilMs)).Append(untilMs).Min()) - NowMs;
+            .Select(lane => lane.DueAtMs).Append(untilMs).Min()) - NowMs;
         if (waitMs > 0)
         {
             using Deadline due = new(TimeSpan.FromMilliseconds(waitMs), time, cancel);
@@ -114,7 +114,7 @@ internal sealed class JobWorkers(TimeProvider time)
         lock (_lock)
         {
             if (row is { KeyHash: null, DueMs: 0, Compensates: false, Body: not null }
-                && _byName.GetValueOrDefault(row.Target) is { WhyWaiting: null, Offered.Count: < OfferedMax } lane
+                && _byName.GetValueOrDefault(row.Target) is { WhyDown: null, Offered.Count: < OfferedMax } lane
                 && lane.DueAtMs > NowMs && _busy.Add(row.Seq))
             {
                 lane.Offered.Enqueue((row, NowMs));
@@ -202,7 +202,7 @@ internal sealed class JobWorkers(TimeProvider time)
     {
         lock (_lock)
         {
-            if (Math.Max(lane.DueAtMs, lane.PausedUntilMs) > NowMs || FreeIn(lane) <= 0)
+            if (lane.DueAtMs > NowMs || FreeIn(lane) <= 0)
             {
                 return 0;
             }
@@ -286,7 +286,7 @@ internal sealed class JobWorkers(TimeProvider time)
     {
         while (lane.Offered.TryPeek(out (JobRow Row, long AtMs) next))
         {
-            if (_isClosed || lane.WhyWaiting is not null || NowMs - next.AtMs > JobTable.ReservedMs / 2)
+            if (_isClosed || lane.WhyDown is not null || NowMs - next.AtMs > JobTable.ReservedMs / 2)
             {
                 _busy.Remove(next.Row.Seq);
                 LeaveToTable(next.Row);
@@ -331,14 +331,7 @@ internal sealed class JobWorkers(TimeProvider time)
         lock (_lock)
         {
             bool beginsOutage = end.Outage is not null && lane.WhyDown is null;
-            bool wasWaiting = lane.WhyWaiting is not null;
             lane.SetDown(lane.WhyDown ?? end.Outage?.Why);
-            lane.NoteProvider(end.WhyProviderDown);
-            if (!wasWaiting && lane.WhyWaiting is { } why)
-            {
-                lane.Run.ReportWaiting(why);
-            }
-
             (lane.Working, _working, _hasSuspect) = (lane.Working - 1, _working - 1, false);
             lane.Duplicates += end.IsDuplicate ? 1 : 0;
             if (end.Failure is { } failure)

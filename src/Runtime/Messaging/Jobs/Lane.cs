@@ -7,14 +7,7 @@ namespace Ccr.Runtime.Messaging.Jobs;
 /// <summary>The state of one lane in this process. The lock of its workers protects it.</summary>
 internal sealed class Lane(JobRun run, Lock guard, TimeProvider time) : IConsumerSource
 {
-    /// <summary>One message may cause a provider's error. Only so many errors in a row slow the lane down.</summary>
-    private const int FailuresOfOutage = 3;
-
-    private const int PauseMsMin = 100, PauseMsMax = 2_000;
-
-    private int _providerFailures;
     private long _waitingSinceMs;
-    private string? _whyProviderDown;
 
     public JobRun Run => run;
 
@@ -31,34 +24,19 @@ internal sealed class Lane(JobRun run, Lock guard, TimeProvider time) : IConsume
     /// <summary>The rows that the last claim has had to skip. The next one reads more, to get past them.</summary>
     public int Skipped { get; set; }
 
-    public long PausedUntilMs { get; private set; }
-
     /// <summary>Why a database or a service that the handler needs is down. No message starts meanwhile.</summary>
     public string? WhyDown { get; private set; }
-
-    public string? WhyWaiting => WhyDown ?? _whyProviderDown;
 
     public List<string> Hung { get; } = [];
 
     public long Duplicates { get; set; }
 
-    /// <summary>The free workers after the pause. While a provider is down, one message at a time tries it.</summary>
-    public int Free => WhyDown is not null ? 0 : (_whyProviderDown is null ? run.Concurrency : 1) - Working;
+    public int Free => WhyDown is null ? run.Concurrency - Working : 0;
 
     public void SetDown(string? why)
     {
-        _waitingSinceMs = WhyWaiting is null ? time.NowMs() : _waitingSinceMs;
+        _waitingSinceMs = WhyDown is null ? time.NowMs() : _waitingSinceMs;
         WhyDown = why;
-    }
-
-    /// <summary>Reports an attempt: with a reason if its provider was down, and with null otherwise.</summary>
-    public void NoteProvider(string? whyDown)
-    {
-        _providerFailures = whyDown is null ? 0 : _providerFailures + 1;
-        _waitingSinceMs = WhyWaiting is null ? time.NowMs() : _waitingSinceMs;
-        _whyProviderDown = _providerFailures >= FailuresOfOutage ? whyDown : null;
-        PausedUntilMs = _whyProviderDown is null ? 0
-            : time.NowMs() + Math.Min(PauseMsMin << Math.Min(_providerFailures - FailuresOfOutage, 5), PauseMsMax);
     }
 
     public Task<ConsumerStatus> StatusAsync(CancellationToken cancellation)

@@ -40,6 +40,7 @@ internal static class MessageSetup
         services.AddCcr(ccr =>
         {
             ccr.AddOutbox(database).Routes.HandlerOf = NameOf;
+            ccr.Routes.Advice = "write NAME/PATH, where NAME is Ccr:Application or a name in Ccr:Services.";
             foreach (string name in names.Distinct())
             {
                 ccr.AddHandler(name, (runtime, message, cancel) => runtime.Setup.Container!

@@ -58,6 +58,26 @@ public sealed class JobLimitTests(Servers servers, ITestOutputHelper output) : J
     }
 
     [Fact]
+    public async Task Messages_that_wait_for_a_provider_neither_flood_it_nor_delay_a_new_one()
+    {
+        const int Waiting = 60;
+        Db orders = await DatabaseAsync("orders");
+        Work = (_, message, _) => Broker.TextOf(message) == "new" ? Task.CompletedTask : throw new IOException("Down");
+        CcrRuntime ccr = await StartHandlingAsync(orders);
+        await CommitAsync(ccr, [.. Enumerable.Range(0, Waiting).Select(n => Message($"{n}"))]);
+        await HasRowsAsync(orders, "outbox_jobs", Waiting, "error LIKE 'Try later%'");
+
+        (int before, long start) = (Calls.Count, Stopwatch.GetTimestamp());
+        await Task.Delay(3_000);
+        Assert.InRange(Calls.Count - before, 1, 2 + (2 * Stopwatch.GetElapsedTime(start).TotalSeconds));
+
+        before = Calls.Count;
+        await CommitAsync(ccr, Message("new"));
+        await HasAsync("new");
+        Assert.InRange(Array.IndexOf(Bodies, "new") - before, 0, Waiting / 4);
+    }
+
+    [Fact]
     public async Task A_program_with_only_a_broker_gets_the_tables_with_its_first_delayed_message()
     {
         const string Tables = "SELECT count(*) FROM pg_tables WHERE tablename = 'outbox_jobs'";
