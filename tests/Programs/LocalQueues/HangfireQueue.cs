@@ -14,6 +14,7 @@ public static class HangfireQueue
 
     public static Func<int, Task> Start(string database)
     {
+        ThreadPool.SetMinThreads(128, 128); // each sender blocks a thread in Enqueue
         s_source = NpgsqlDataSource.Create(database);
         GlobalConfiguration.Configuration.UsePostgreSqlStorage(
             storage => storage.UseNpgsqlConnection(database), new() { EnableLongPolling = true });
