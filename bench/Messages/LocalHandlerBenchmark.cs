@@ -1,7 +1,7 @@
 using System.Globalization;
 using Ccr.Bench.Replicas;
 using Ccr.Bench.TwoNode;
-using Ccr.Demo.Messages;
+using Ccr.Databases.Testing;
 
 namespace Ccr.Bench.Messages;
 
@@ -19,12 +19,8 @@ internal sealed class LocalHandlerBenchmark : IBenchmark
 
     public async Task RunAsync(IReport report, CancellationToken cancellation)
     {
-        await using ShopDatabase server = await ShopDatabase.StartNewAsync(Product.PostgreSql);
-
         // The three processes keep their pools open at the same time.
-        await server.ExecuteAsync("ALTER SYSTEM SET max_connections = 400");
-        await server.KillAsync();
-        await server.StartAsync();
+        await using PostgreSqlCluster server = await PostgreSqlCluster.StartNewAsync("max_connections=400");
         using ChildProcess ccr = await StartAsync(server, "ccr");
         using ChildProcess wolverine = await StartAsync(server, "wolverine");
         using ChildProcess hangfire = await StartAsync(server, "hangfire");
@@ -50,11 +46,12 @@ internal sealed class LocalHandlerBenchmark : IBenchmark
             "10 or less", delayMs <= 10));
     }
 
-    private static async Task<ChildProcess> StartAsync(ShopDatabase server, string queue)
+    private static async Task<ChildProcess> StartAsync(PostgreSqlCluster server, string queue)
     {
-        await using ShopDatabase database = await server.AddAsync(queue);
+        await server.ExecuteAsync($"CREATE DATABASE {queue}");
+        await server.ExecuteAsync("CREATE TABLE sales (id int NOT NULL)", queue);
         ChildProcess process = await ChildProcess.StartOfAsync(
-            ThisBuild.OutputOf("Ccr.LocalQueues", "Ccr.LocalQueues.dll"), [queue, database.ConnectionString]);
+            ThisBuild.OutputOf("Ccr.LocalQueues", "Ccr.LocalQueues.dll"), [queue, server.TcpConnectionString(queue)]);
         for (int turn = 0; turn < WarmUps; turn++)
         {
             await AskAsync(process, turn < WarmUps / 2 ? "rate 8" : "rate 1"); // one sender leaves the JIT a core
