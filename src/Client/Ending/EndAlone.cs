@@ -35,9 +35,9 @@ internal sealed class EndAlone(AtomicAction action, EnlistedPhases phases)
 
         // Those that only read go first: were one of them refused, nothing is committed yet.
         IApplicationBranch[] readers = [.. all.Except(writers)];
-        foreach (IApplicationBranch reader in readers.Where(r => !GoesLast(r)))
+        IApplicationBranch[] first = Array.FindAll(readers, r => !GoesLast(r));
+        foreach ((IApplicationBranch reader, AloneEnd read) in first.Zip(await EndAsync(first).ConfigureAwait(false)))
         {
-            AloneEnd read = await reader.EndAloneAsync(cancellation).ConfigureAwait(false);
             if (read.Committed == false)
             {
                 return await phases.UndoAsync(read.Why ?? RolledBackBy(reader)).ConfigureAwait(false);
@@ -47,19 +47,20 @@ internal sealed class EndAlone(AtomicAction action, EnlistedPhases phases)
         CcrOutcome outcome = writers.Count == 0
             ? CcrOutcome.Committed([])
             : await CommitAsync(writers[0], cancellation).ConfigureAwait(false);
-        foreach (IApplicationBranch last in readers.Where(GoesLast))
+        IApplicationBranch[] last = Array.FindAll(readers, GoesLast);
+        if (outcome.IsCommitted)
         {
-            if (outcome.IsCommitted)
-            {
-                await last.EndAloneAsync(cancellation).ConfigureAwait(false);
-            }
-            else
-            {
-                await last.EndAsync(commits: false).ConfigureAwait(false);
-            }
+            await EndAsync(last).ConfigureAwait(false);
+        }
+        else
+        {
+            await Task.WhenAll(last.Select(r => r.EndAsync(commits: false))).ConfigureAwait(false);
         }
 
         return outcome;
+
+        Task<AloneEnd[]> EndAsync(IApplicationBranch[] some) =>
+            Task.WhenAll(some.Select(r => r.EndAloneAsync(cancellation).AsTask()));
 
         static bool GoesLast(IApplicationBranch reader) => reader is { IsReadOnly: false, CommitsLast: true };
     }
