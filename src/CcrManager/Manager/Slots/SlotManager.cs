@@ -1,3 +1,5 @@
+using Ccr.Common.Utilities;
+
 namespace Ccr.CcrManager;
 
 /// <summary>A manager that runs in a slot of this process, its own or an adopted one, and how it is given up.</summary>
@@ -71,6 +73,7 @@ internal sealed class SlotManager(
         }
         finally
         {
+            await SocketThread.LeaveAsync();
             slot.Dispose();
         }
     }

@@ -4,6 +4,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Transactions;
 using Ccr.Client;
 using Ccr.Client.Ambient;
+using Ccr.Common.Utilities;
 using IsolationLevel = System.Data.IsolationLevel;
 
 namespace Ccr.Resources.Xa;
@@ -144,6 +145,7 @@ internal partial class JoiningConnection : DbConnection, IStatementOwner
         }
 
         await TellContextAsync(blocks: false, cancellationToken).ConfigureAwait(false);
+        await SocketThread.LeaveAsync();
     }
 
     /// <summary>Its work stays in the branch, but for a transaction that was begun on it and not committed.</summary>

@@ -2,6 +2,7 @@ using System.Data.Common;
 using System.Transactions;
 using Ccr.Client;
 using Ccr.Client.Ambient;
+using Ccr.Common.Utilities;
 using Ccr.Protocol.Names;
 using IsolationLevel = System.Data.IsolationLevel;
 
@@ -44,6 +45,7 @@ public static class XaActions
             await connection.RequireLevelAsync(options.Isolation, cancellation).ConfigureAwait(false);
         }
 
+        await SocketThread.LeaveAsync();
         return connection;
     }
 
@@ -89,6 +91,7 @@ public static class XaActions
             (XaBranch)await context.FindOrAddAsync(database.Name, BeginAsync, cancellation).ConfigureAwait(false);
         await branch.RequireLevelAsync(options.Isolation, branch.Connection, cancellation).ConfigureAwait(false);
         branch.Request = request;
+        await SocketThread.LeaveAsync();
         return branch.Connection;
 
         async Task<IApplicationBranch> BeginAsync(CancellationToken stop)

@@ -2,6 +2,7 @@ using System.Data;
 using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
 using Ccr.Client;
+using Ccr.Common.Utilities;
 using Ccr.Databases.Branches.Sharing;
 using Ccr.Databases.Contracts.Scanning;
 
@@ -192,6 +193,7 @@ internal sealed class XaStatements(string database, XaBranch? branch, TimeProvid
         finally
         {
             End();
+            await SocketThread.LeaveAsync();
         }
     }
 

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Data;
 using System.Data.Common;
 using System.Text;
+using Ccr.Common.Utilities;
 using Ccr.Protocol.Names;
 
 namespace Ccr.Resources.Xa;
@@ -53,7 +54,9 @@ internal static class FormerIdentities
         {
             string delete = $"DELETE FROM ccr.decisions WHERE {Rows(database, PartOf(slot), PartOf(slot))}";
             await Sql.ExecuteAsync(connection, DecisionTable.BeginOwn, cancel).ConfigureAwait(false);
-            if (await Sql.ExecuteAsync(connection, delete, cancel).ConfigureAwait(false) > 0 && isFree())
+            int deleted = await Sql.ExecuteAsync(connection, delete, cancel).ConfigureAwait(false);
+            await SocketThread.LeaveAsync();
+            if (deleted > 0 && isFree())
             {
                 await Sql.CommitAsync(connection, "COMMIT", cancel).ConfigureAwait(false);
             }

@@ -3,6 +3,7 @@ using System.Data;
 using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
 using Ccr.Client;
+using Ccr.Common.Utilities;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
@@ -62,6 +63,8 @@ internal sealed class ConnectionPool
                 await connection.DisposeAsync().ConfigureAwait(false);
                 await CloseRestingAsync().ConfigureAwait(false);
             }
+
+            await SocketThread.LeaveAsync(); // recovery goes on with the store, whose calls block
         }
     }
 
@@ -104,6 +107,7 @@ internal sealed class ConnectionPool
         catch (Exception e)
         {
             await (isOpened ? connection.DisposeAsync().AsTask() : Task.CompletedTask).ConfigureAwait(false);
+            await SocketThread.LeaveAsync();
             if (late.IsCancellationRequested && !cancel.IsCancellationRequested)
             {
                 throw new TimeoutException(

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Ccr.Client;
+using Ccr.Common.Utilities;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
@@ -22,6 +23,11 @@ internal static class ErrorMessages
         "RunAsync does not join a TransactionScope that is bound to its thread, so the work has not run. Create that "
         + "scope with TransactionScopeAsyncFlowOption.Enabled. If this code has no scope, other code has awaited in "
         + "one without that option, and has left it on this thread. The analyzer CCR102 finds that code.";
+
+    public const string OnSocketThread =
+        $"The transaction is rolled back. Because of {SocketThread.Setting}, its TransactionScope was disposed of on "
+        + "a thread that serves sockets, where the commit could wait for itself. Use RunAsync, or call "
+        + "'await Task.Yield()' before the scope ends, or remove that variable.";
 
     public const string AssistInHandler =
         "This code runs in a branch of its caller's transaction, which has no assisted mode. Remove Assist, and open "

@@ -1,6 +1,7 @@
 using System.Transactions;
 using Ccr.Client;
 using Ccr.Client.Watching;
+using Ccr.Common.Utilities;
 using Ccr.Resources.Xa;
 
 namespace Ccr.SystemTransactions;
@@ -65,6 +66,7 @@ internal sealed class ManagedCommit(CcrTransactions owner, ScopeAction scope, Sc
             {
                 Task<CcrOutcome> closing = scope.Action.CloseAsync(owner.Options.Answer);
                 await ((Task)closing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await SocketThread.LeaveAsync(); // the answer runs the application's handlers
                 if (await OutcomeAsync(closing).ConfigureAwait(false) is { } outcome)
                 {
                     Answer(outcome);

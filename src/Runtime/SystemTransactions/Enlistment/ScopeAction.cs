@@ -1,6 +1,7 @@
 using System.Data.Common;
 using System.Transactions;
 using Ccr.Client;
+using Ccr.Common.Utilities;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
 using Ccr.Runtime.SystemTransactions.Enlistment;
@@ -203,6 +204,13 @@ internal sealed class ScopeAction : IPromotableSinglePhaseNotification, IDisposa
     void IPromotableSinglePhaseNotification.SinglePhaseCommit(SinglePhaseEnlistment singlePhaseEnlistment)
     {
         Answer = new ScopeAnswer(_owner, Action, singlePhaseEnlistment);
+        if (Action.IsOfScope && SocketThread.IsCurrent)
+        {
+            Answer.Aborted(ErrorMessages.OnSocketThread);
+            _ = RollbackAsync(enlistment: null, isAbrupt: false);
+            return;
+        }
+
         if (Action.IsOfScope)
         {
             Action.State.CanOnlyRollBack(Blocking.Run(FindUnsavedAsync()));

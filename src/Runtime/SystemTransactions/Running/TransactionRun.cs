@@ -6,6 +6,7 @@ using System.Transactions;
 using Ccr.Client;
 using Ccr.Client.Ambient;
 using Ccr.Client.Watching;
+using Ccr.Common.Utilities;
 using Ccr.Protocol.Messages;
 using Ccr.Resources.Xa;
 using DataIsolation = System.Data.IsolationLevel;
@@ -388,6 +389,7 @@ internal sealed class TransactionRun(
         {
             _attempt!.Members.Close();
             scope.HasWorkEnded = true;
+            await SocketThread.LeaveAsync(); // drivers block in their commit and in their rollback
         }
     }
 

@@ -35,6 +35,12 @@ internal static class HostingProgram
             await Reader.RunAsync(ccr, Console.ReadLine()!.Split(' ')[1..]);
         }
 
+        if (settings["Replica"] == "socket")
+        {
+            await SocketWork.RunAsync(ccr, Console.ReadLine()!.Split(' '));
+            return;
+        }
+
         if (settings["Replica"] is { } mode)
         {
             await new Replica(ccr, settings, mode, () => decider).RunAsync();

@@ -44,6 +44,9 @@ public sealed class Worker : IAsyncDisposable
 
     public void Send(string line) => _process.Input.WriteLine(line);
 
+    /// <summary>The program then stops cleanly.</summary>
+    public void CloseInput() => _process.Input.Close();
+
     /// <summary>Commits scopes until one of the databases decides.</summary>
     public Task WarmUpAsync(params Db[] databases) => Until.TrueAsync(
         async () =>
