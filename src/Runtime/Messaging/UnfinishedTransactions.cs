@@ -85,7 +85,7 @@ internal sealed class UnfinishedTransactions(MessageDatabase[] others, RunningPa
     {
         try
         {
-            return await database.Recovery.ScanAsync(stop).ConfigureAwait(false);
+            return await database.Recovery.ScanDurablyAsync(stop).ConfigureAwait(false);
         }
         catch (Exception e) when (!stop.IsCancellationRequested)
         {

@@ -167,7 +167,6 @@ internal sealed class Faults(Deployment world)
         world.After(Random.Seconds(1.5, 25), Random.Chance(0.3) ? server.ResumeStandby : () =>
         {
             world.ChangesHistory(server, "failover");
-            world.Ledger.BeforeFailover();
             server.FailOver();
         });
     }

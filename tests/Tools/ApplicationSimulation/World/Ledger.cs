@@ -48,7 +48,6 @@ internal sealed class Ledger(Action<string> fail)
     private readonly Dictionary<(Server, long), Effect?> _beforeRestore = [];
     private readonly Dictionary<string, long> _lastOfKey = [];
     private readonly Dictionary<long, Message> _messages = [];
-    private readonly HashSet<Attempt> _committedBeforeFailover = [];
     private long _lastRow;
     private int _excused;
 
@@ -116,7 +115,7 @@ internal sealed class Ledger(Action<string> fail)
 
     public void CalledBack(Attempt attempt)
     {
-        if (!HasCommitted(attempt))
+        if (!IsCommitted(attempt))
         {
             fail($"Callback: one of {attempt} has run, and its effects are {Describe(attempt)}.");
         }
@@ -141,7 +140,7 @@ internal sealed class Ledger(Action<string> fail)
 
         // A failover can bring a branch back after its transaction has committed everywhere.
         bool mayBeBack = attempt.Rows.Exists(one => one.Server is { Follower: not null, Timeline: > 1 });
-        if (!message.IsDelivered && !HasCommitted(attempt) && !mayBeBack)
+        if (!message.IsDelivered && !IsCommitted(attempt) && !mayBeBack)
         {
             fail($"Outbox: the message of {attempt} has arrived, and its effects are {Describe(attempt)}.");
         }
@@ -178,9 +177,6 @@ internal sealed class Ledger(Action<string> fail)
                 EffectOf((server, attempt.Number)) is not Effect.Pending and var effect ? effect : null;
         }
     }
-
-    /// <summary>A commit whose wait for the standby was ended is visible, and the failover can undo that.</summary>
-    public void BeforeFailover() => _committedBeforeFailover.UnionWith(_attempts.Where(IsCommitted));
 
     /// <summary>A failover loses writes, so the attempts that have begun may be split.</summary>
     public void ExcuseAll() => _excused = _attempts.Count;
@@ -226,10 +222,6 @@ internal sealed class Ledger(Action<string> fail)
                 ? $"{request.Violation}, and the attempt has committed."
             : null;
     }
-
-    /// <summary>Also true if it was committed everywhere, and a failover has made a branch prepared again.</summary>
-    private bool HasCommitted(Attempt attempt) => IsCommitted(attempt)
-        || (_committedBeforeFailover.Contains(attempt) && !EffectsOf(attempt).Contains(Effect.Absent));
 
     private List<Effect?> EffectsOf(Attempt attempt) => attempt.Rows.ConvertAll(EffectOf);
 
