@@ -22,7 +22,8 @@ internal sealed partial class StandbyWatch(string database, StandbySql sql, Func
     /// <summary>A write can wait for the end of one timed position, and then for its own.</summary>
     private const int WaitMsMax = (2 * KnownStandby.StallMs) + 1_000;
 
-    private const int PauseMsMax = 20;
+    /// <summary>A pause takes longer than a nearby standby, so a wait has none during its first milliseconds.</summary>
+    private const int UnpausedMs = 5, PauseMsMax = 20;
 
     private readonly Lock _lock = new();
     private TaskCompletionSource? _reading;
@@ -82,7 +83,7 @@ internal sealed partial class StandbyWatch(string database, StandbySql sql, Func
         while (view.Awaited < position && time.GetElapsedTime(began).TotalMilliseconds is var ms
             && ms < WaitMsMax * Patience)
         {
-            int pauseMs = ms < 1 ? 0 : Math.Clamp((int)ms / 10, 1, PauseMsMax);
+            int pauseMs = ms < UnpausedMs ? 0 : Math.Clamp((int)ms / 10, 1, PauseMsMax);
             view = await NextAsync(query, life, view.Number, pauseMs, shares, cancel).ConfigureAwait(false);
         }
 

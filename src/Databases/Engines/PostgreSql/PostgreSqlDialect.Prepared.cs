@@ -56,7 +56,7 @@ public sealed partial class PostgreSqlDialect
         }
     }
 
-    internal override StandbySql StandbysOf(TimeProvider time) => PostgreSqlPositions.Instance;
+    internal override StandbySql StandbysOf(TimeProvider time) => new PostgreSqlPositions(time);
 
     internal override Task AwaitStandbysAsync(DbConnection connection, CancellationToken cancel) =>
         PostgreSqlStandbys.AwaitIfAnyAsync(connection, cancel);

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Ccr.Client;
 
 namespace Ccr.Resources.Xa;
 
@@ -6,8 +7,15 @@ namespace Ccr.Resources.Xa;
 /// Reads the WAL positions of PostgreSQL's standbys. The functions take less time to plan than their views. A role
 /// without pg_read_all_stats sees only the process, the name and the database of a sender, and every slot.
 /// </summary>
-internal sealed class PostgreSqlPositions : StandbySql
+/// <remarks>
+/// Planning a full reading costs more than a commit. So while the senders stay the same, a small query reads only their
+/// positions.
+/// </remarks>
+internal sealed class PostgreSqlPositions(TimeProvider time) : StandbySql
 {
+    /// <summary>Only a full reading shows a new slot that is inactive, so it is repeated after this time.</summary>
+    public const int FullReadingMs = 100;
+
     /// <summary>It calls each function that a reading needs, because a hosted server may reject any of them.</summary>
     public const string TimelineQuery = $"""
         SELECT CASE WHEN NOT pg_catalog.pg_is_in_recovery() THEN concat_ws('/', {Life}, system_identifier,
@@ -17,6 +25,7 @@ internal sealed class PostgreSqlPositions : StandbySql
         """;
 
     private const string Life = PostgreSqlStandbys.Life, Waits = PostgreSqlStandbys.Waits;
+    private const string Flushed = "pg_catalog.pg_current_wal_flush_lsn() - '0/0'";
     private const string Slots = "pg_catalog.pg_get_replication_slots()";
 
     private const string NoSlots =
@@ -39,10 +48,18 @@ internal sealed class PostgreSqlPositions : StandbySql
             WHEN {Waits} AND (r.sync_state = 'sync' OR count(*) OVER () = 1) THEN 2 ELSE 3 END
         """;
 
-    public static PostgreSqlPositions Instance { get; } = new();
+    /// <summary>Null unless the last full reading had a position for each standby.</summary>
+    private volatile FullReading? _full;
 
     /// <summary>The slot of a physical standby follows the position that the standby has flushed.</summary>
-    public static string ReadingQuery { get; } = ReadingOf("pg_catalog.pg_current_wal_flush_lsn() - '0/0'", Slots);
+    public static string ReadingQuery { get; } = ReadingOf(Flushed, Slots);
+
+    /// <summary>Returns a row for each sender. An aggregate would double the query's cost.</summary>
+    public static string SmallQuery { get; } = SmallOf("flush_lsn", "");
+
+    /// <summary>The same for a role that sees the positions only in the slots.</summary>
+    private static string SmallQueryOfSlots { get; } =
+        SmallOf("coalesce(flush_lsn, restart_lsn)", $" LEFT JOIN {Slots} ON active_pid = pid");
 
     public override string HowToGrant =>
         "Give the standby a replication slot, or grant pg_read_all_stats to the application's role.";
@@ -59,11 +76,52 @@ internal sealed class PostgreSqlPositions : StandbySql
         string pause = pauseMs > 0
             ? string.Create(CultureInfo.InvariantCulture, $", pg_catalog.pg_sleep({pauseMs} / 1000.0)")
             : "";
+        long nowMs = time.NowMs();
+        if (hasPositions && _full is { } full && nowMs - full.AtMs < FullReadingMs)
+        {
+            string small = full.Reading.Senders.Contains("streaming", StringComparison.Ordinal)
+                ? SmallQuery
+                : SmallQueryOfSlots;
+            List<string[]> rows = await query.RowsAsync($"{AsLogin}{pause}); {small}").ConfigureAwait(false);
+            if (Advanced(full.Reading, rows[1..]) is { } advanced)
+            {
+                return advanced;
+            }
+
+            pause = "";
+        }
+
         StandbyReading reading = StandbyReading.Parse(await query
             .TextAsync($"{AsLogin}{pause}); {(hasPositions ? ReadingQuery : ReadingOf("0", NoSlots))}")
             .ConfigureAwait(false));
+        _full = HasAllPositions(reading) ? new(reading, nowMs) : null;
         return reading with { Receivers = Array.ConvertAll(reading.Receivers, Explained) };
     }
+
+    private static bool HasAllPositions(StandbyReading reading) => reading is { Flushed: > 0, Receivers: [_, ..] }
+        && Array.TrueForAll(reading.Receivers, static one =>
+            one is { Kind: ReceiverKind.Other } or { Kind: not ReceiverKind.Missing, Position: > 0 });
+
+    /// <summary>Gives a full reading the positions of a small one. Null if anything else has changed.</summary>
+    private static StandbyReading? Advanced(StandbyReading full, List<string[]> rows)
+    {
+        if (rows is [] || rows.Count != full.Receivers.Length
+            || rows[0][0] + string.Join(',', rows.Select(static row => row[1])) != full.Senders)
+        {
+            return null;
+        }
+
+        StandbyReading now = new(full.Senders, Number(rows[^1][3]), Array.ConvertAll(
+            full.Receivers, one => one with { Position = Number(rows.Find(row => row[2] == one.Process)?[4]) }));
+        return HasAllPositions(now) ? now : null;
+
+        static long Number(string? digits) => digits is [_, ..] ? long.Parse(digits, CultureInfo.InvariantCulture) : 0;
+    }
+
+    /// <summary>The first two columns are the parts of <see cref="PostgreSqlStandbys.Senders"/>.</summary>
+    private static string SmallOf(string position, string join) =>
+        $"SELECT concat({Life}, '/', {Waits}, '/'), {PostgreSqlStandbys.Sender}, concat(pid), concat({Flushed}), "
+        + $"concat({position} - '0/0') FROM {PostgreSqlStandbys.SenderRows}{join}";
 
     private static Receiver Explained(Receiver one) => one.Kind != ReceiverKind.Missing ? one : one with
     {
@@ -85,4 +143,6 @@ internal sealed class PostgreSqlPositions : StandbySql
             WHERE s.slot_type = 'physical' AND s.active_pid IS NULL AND s.slot_name <> 'pg_conflict_detection'
             ) receivers (line)
         """;
+
+    private sealed record FullReading(StandbyReading Reading, long AtMs);
 }

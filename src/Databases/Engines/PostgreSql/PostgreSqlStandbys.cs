@@ -13,10 +13,13 @@ internal static class PostgreSqlStandbys
     public const string Names = "pg_catalog.current_setting('synchronous_standby_names')";
 
     /// <summary>An expression for the text of <see cref="StandbySql.SendersAsync"/>.</summary>
-    public const string Senders = $"""
-        (SELECT concat({Life}, '/', {Waits}, '/', string_agg(concat(pid, state, sync_state, replay_lsn IS NULL), ','))
-            FROM pg_catalog.pg_stat_get_wal_senders())
-        """;
+    public const string Senders =
+        $"(SELECT concat({Life}, '/', {Waits}, '/', string_agg({Sender}, ',')) FROM {SenderRows})";
+
+    /// <summary>The part of <see cref="Senders"/> for one of the <see cref="SenderRows"/>.</summary>
+    public const string Sender = "concat(pid, state, sync_state, replay_lsn IS NULL)";
+
+    public const string SenderRows = "pg_catalog.pg_stat_get_wal_senders()";
 
     /// <summary>The server's start time. The text of a timestamp would depend on the session's settings.</summary>
     public const string Life =

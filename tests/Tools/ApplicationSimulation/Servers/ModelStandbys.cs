@@ -1,3 +1,4 @@
+using Ccr.ApplicationSimulation.Sql;
 using Ccr.Resources.Xa;
 
 namespace Ccr.ApplicationSimulation.Servers;
@@ -5,15 +6,19 @@ namespace Ccr.ApplicationSimulation.Servers;
 /// <summary>The results of the queries of <see cref="PostgreSqlPositions"/>.</summary>
 internal static class ModelStandbys
 {
+    private const string SmallQuery = "SELECT head, sender, process, flushed, received FROM wal_senders";
+    private const string Sender = "streaming";
+
     public static string Simplify(string sql) => sql
         .Replace(PostgreSqlPositions.ReadingQuery, "SELECT standby_positions()", StringComparison.Ordinal)
+        .Replace(PostgreSqlPositions.SmallQuery, SmallQuery, StringComparison.Ordinal)
         .Replace(PostgreSqlPositions.TimelineQuery, "SELECT server_timeline()", StringComparison.Ordinal)
         .Replace(PostgreSqlStandbys.Senders, "senders()", StringComparison.Ordinal);
 
     public static string Call(Server server, string function)
     {
         server.Follower?.Ship();
-        string senders = $"{server.Started.Ticks}/{(server.HasStandby ? 't' : 'f')}/{new string('s', server.Standbys)}";
+        string senders = HeadOf(server) + string.Join(',', Enumerable.Repeat(Sender, server.Standbys));
         return function switch
         {
             "senders" => senders,
@@ -22,6 +27,17 @@ internal static class ModelStandbys
             _ => string.Join('\n', [senders, $"{server.Storage.Position}", .. Receivers(server)]),
         };
     }
+
+    /// <summary>The rows of <see cref="PostgreSqlPositions.SmallQuery"/>.</summary>
+    public static Relation WalSenders(Server server)
+    {
+        server.Follower?.Ship();
+        return Relation.Of("head sender process flushed received", Receivers(server).Take(server.Standbys)
+            .Select(line => line.Split('\t'))
+            .Select(one => new object?[] { HeadOf(server), Sender, one[0], $"{server.Storage.Position}", one[^1] }));
+    }
+
+    private static string HeadOf(Server server) => $"{server.Started.Ticks}/{(server.HasStandby ? 't' : 'f')}/";
 
     /// <summary>The position of a second standby cannot be read.</summary>
     private static IEnumerable<string> Receivers(Server server)

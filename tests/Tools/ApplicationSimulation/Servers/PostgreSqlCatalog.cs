@@ -27,6 +27,7 @@ internal static class PostgreSqlCatalog
             .Replace(RewrittenTables.MayHaveChanged, PostgreSqlLocks.Rewritten, StringComparison.Ordinal)
             .Replace(CcrSchema.HiddenQuery, "SELECT 'shop', 't'", StringComparison.Ordinal)
             .Replace(DeleteExpired, DeleteAllExpired, StringComparison.Ordinal)
+            .Replace("pg_stat_get_activity(NULL) WHERE", "pg_stat_activity WHERE", StringComparison.Ordinal)
             .Replace("USING (pid)", "", StringComparison.Ordinal);
 
     public static string Setting(Server server, string name) => name switch
@@ -63,6 +64,7 @@ internal static class PostgreSqlCatalog
             + "backend_xmin usesysid backend_type",
             server.Sessions.Select(Activity)),
         "server_look" => Relation.Of(Look.Replace(",", "", StringComparison.Ordinal), [LookAt(server)]),
+        "wal_senders" => ModelStandbys.WalSenders(server),
         "advisory_keys" => PostgreSqlLocks.Keys(server),
         "pg_settings" => Relation.Of("name setting", [["data_directory", "/data"]]),
         "pg_publication" or "pg_depend" or "pg_locks" or "pg_replication_slots" or "pg_stat_replication"
