@@ -126,8 +126,9 @@ internal sealed class Cluster : IDisposable
     {
         string noted = Path.Combine(Backup.Group.Root, "server-name");
         DateTime before = File.GetLastWriteTimeUtc(noted);
-        Task<int> serving = _serving[Backup] =
-            Backup.ArtemisAsync("backup", "--listen", $"{Backup.Address}:7403", "--take-over", SilenceWord);
+        string[] primary = Backup.TakesPrimary ? ["--primary", Primary.Name] : [];
+        Task<int> serving = _serving[Backup] = Backup.ArtemisAsync(
+            "backup", [.. primary, "--listen", $"{Backup.Address}:7403", "--take-over", SilenceWord]);
         return UntilAsync(
             () => File.GetLastWriteTimeUtc(noted) > before
                 || (serving.IsCompleted ? throw new DemoFailedException($"The backup has ended.\n{Said}") : false),

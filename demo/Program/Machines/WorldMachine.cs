@@ -42,6 +42,9 @@ internal sealed class WorldMachine(World world, string name, int number) : IDisp
     /// <summary>What starts ccrctl on it. Variables may come first.</summary>
     internal string[] Ccrctl { get; set; } = ServiceProcess.CommandOf("ccrctl");
 
+    /// <summary>False with the ccrctl of an earlier release, whose backup has no option --primary.</summary>
+    internal bool TakesPrimary => Ccrctl[^1] == ServiceProcess.CommandOf("ccrctl")[^1];
+
     /// <summary>More arguments of its manager and its Location Server.</summary>
     internal string[] Arguments { get; set; } = [];
 

@@ -40,9 +40,9 @@ internal interface ICheckpointParticipant
 
     /// <summary>A restart has chosen its checkpoint, and is about to restore the processes.</summary>
     /// <param name="number">The checkpoint.</param>
-    /// <param name="isChosen">The user has named it, so later ones are undone on purpose.</param>
+    /// <param name="request">If it names the checkpoint, later ones are undone on purpose.</param>
     /// <param name="cancellation">Cancels the restart.</param>
-    Task RestoringAsync(long number, bool isChosen, CancellationToken cancellation) => Task.CompletedTask;
+    Task RestoringAsync(long number, RestartRequest request, CancellationToken cancellation) => Task.CompletedTask;
 
     /// <summary>All processes are restored, and none runs yet.</summary>
     Task RestoredAsync(CancellationToken cancellation) => Task.CompletedTask;

@@ -100,10 +100,10 @@ internal sealed class DoorSupervisor(CheckpointServerOptions options, AsyncSigna
     }
 
     /// <inheritdoc/>
-    public async Task RestoringAsync(long number, bool isChosen, CancellationToken cancellation)
+    public async Task RestoringAsync(long number, RestartRequest request, CancellationToken cancellation)
     {
         _rejected = null;
-        await AskAsync(new DoorMessage(DoorMessageKind.Restart, isChosen ? 0 : number), cancellation)
+        await AskAsync(new DoorMessage(DoorMessageKind.Restart, request.At is null ? number : 0), cancellation)
             .ConfigureAwait(false);
         _restart = (_link!, number);
     }

@@ -180,10 +180,10 @@ internal sealed class GroupPart
             {
                 case PartWelcome { Cut: { } cut } welcome:
                     await KillAsync().ConfigureAwait(false);
-                    string? backup = GroupSettings.Of(welcome.Settings.Span).Backup;
-                    (_server.Options.Settings with { Backup = backup }).Write(Folder.Root);
-                    await UseBackupAsync(backup, isWaiting: false).ConfigureAwait(false);
-                    await RestartAsync(welcome.Life, cut, cancellation).ConfigureAwait(false);
+                    GroupSettings homes = GroupSettings.Of(welcome.Settings.Span);
+                    (_server.Options.Settings with { Backup = homes.Backup }).Write(Folder.Root);
+                    await UseBackupAsync(homes.Backup, isWaiting: false).ConfigureAwait(false);
+                    await RestartAsync(welcome.Life, cut, homes.RefusesLoss, cancellation).ConfigureAwait(false);
                     break;
                 case PartOrder { Verb: PartVerb.Terminate }:
                     _program = _program is null ? null : TerminateAsync(_program);
@@ -251,7 +251,7 @@ internal sealed class GroupPart
         }
     }
 
-    private async Task RestartAsync(long life, AtomicActionId cut, CancellationToken cancellation)
+    private async Task RestartAsync(long life, AtomicActionId cut, bool refusesLoss, CancellationToken cancellation)
     {
         TaskCompletionSource isUp = Prepare();
         _home.State = _home.State with { Life = life, Condition = PartCondition.Running, Reason = "" };
@@ -263,7 +263,7 @@ internal sealed class GroupPart
             {
                 At = own.Number,
                 ListsOthers = false,
-                AcceptsLoss = true, // the home's order does not say whether an operator is there to decide
+                AcceptsLoss = !refusesLoss,
                 Notices = _request.Notices,
                 Launch = launch => _program = WatchAsync(() => JacketFiles.Restart(Folder, launch)),
             };

@@ -160,10 +160,10 @@ internal sealed class GroupHome : ICheckpointParticipant, IRemoteParts, IAsyncDi
         _membership.Packets.Release();
     }
 
-    public async Task RestoringAsync(long number, bool isChosen, CancellationToken cancellation)
+    public async Task RestoringAsync(long number, RestartRequest request, CancellationToken cancellation)
     {
         Dictionary<string, int> parts = _history.Of(number);
-        _membership.BeginRestart(_store.Read(state => state[number]?.Action), parts);
+        _membership.BeginRestart(_store.Read(state => state[number]?.Action), parts, request.RefusesLoss);
         _adopted.KeepOnly(_history.AdoptedPartsOf(_store));
         _adopted.Serve(parts.Keys.Select(PartHistory.AdoptedPartOf).OfType<PartName>());
         long began = _options.Time.GetTimestamp();

@@ -8,6 +8,7 @@ internal sealed partial class Membership
 {
     private AtomicActionId? _from;
     private string? _failure;
+    private bool _refusesLoss;
 
     /// <summary>The parts that have not connected.</summary>
     internal string[] Absent
@@ -21,14 +22,14 @@ internal sealed partial class Membership
         }
     }
 
-    internal void BeginRestart(AtomicActionId? from, Dictionary<string, int> parts)
+    internal void BeginRestart(AtomicActionId? from, Dictionary<string, int> parts, bool refusesLoss)
     {
         lock (_lock)
         {
             Packets.Dispose();
             Packets = new PacketSwitch(options.Folder, options.Time);
             _generations.Clear();
-            (_phase, _parts, _from) = (Phase.Restarting, parts, from);
+            (_phase, _parts, _from, _refusesLoss) = (Phase.Restarting, parts, from, refusesLoss);
             (_failure, _last, _current) = (null, null, null);
             Array.ForEach([.. _connections.Values], connection => (connection.Offered, connection.Host) = (0, 0));
             Poll();

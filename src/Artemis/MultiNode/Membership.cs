@@ -178,7 +178,8 @@ internal sealed partial class Membership(CheckpointServerOptions options) : IDis
     private void Offer(PartConnection connection, int host, AtomicActionId? cut)
     {
         (connection.Offered, _generations[connection.Node]) = (host, Random.Shared.NextInt64(1, long.MaxValue));
-        connection.Link.Say(new PartWelcome(_generations[connection.Node], host, options.Settings.ToBytes(), cut));
+        GroupSettings told = options.Settings with { RefusesLoss = cut is not null && _refusesLoss };
+        connection.Link.Say(new PartWelcome(_generations[connection.Node], host, told.ToBytes(), cut));
     }
 
     private PartConnection? Linked(string node) =>

@@ -259,6 +259,14 @@ public sealed class CcrFiles : IAsyncDisposable
     private static async Task<FilesConnection> OpenAsync(
         string address, AtomicAction action, ServerPlace place, string path, CancellationToken over)
     {
+        if (address.StartsWith("tcp:", StringComparison.Ordinal) && action.Client.Tls.IsHidden)
+        {
+            throw new CcrRefusedException(new Refusal(
+                RefusalCode.Resource,
+                $"'{place.Server}' is on another node, and ARTEMIS hides this node's keys from the programs of a "
+                + "group. Use the file Server of the group's own node, or run this client outside the group."));
+        }
+
         FilesConnection connection =
             await FilesConnection.OpenAsync(address, place.Node, action.Client.Tls, over).ConfigureAwait(false);
         FilesRequest question = new(0, action.Id, place.Begun!.Incarnation ^ 1, path, new ReadFile(false, 0, 0));

@@ -62,7 +62,7 @@ internal sealed class FileCall(
         catch (CcrRefusedException refused) when (action.RolledBackBecause is null
             && refused.Refusal.Code == RefusalCode.Resource)
         {
-            _isSettled = true; // it is no file Server
+            _isSettled = true; // it is no file Server, or none for this program
             throw Failed(action, refused.Refusal);
         }
 

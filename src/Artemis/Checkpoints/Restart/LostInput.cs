@@ -1,6 +1,4 @@
-using Ccr.Artemis.Storage;
 using Ccr.Protocol;
-using Microsoft.Extensions.Logging;
 
 namespace Ccr.Artemis;
 
@@ -10,43 +8,45 @@ namespace Ccr.Artemis;
 /// </summary>
 internal static class LostInput
 {
-    /// <summary>For a jacket of release 0.6.0 or earlier, which does not tell whether the input was used.</summary>
-    internal const string Note =
-        "The program has inherited a pipe or a socket, as its standard input or as another descriptor. That input "
-        + "cannot be repeated after a restart. Read it from a file, or run its producer in the group.";
-
     private const string Remedy = "Run the program with its input in a file, or with the producer in the group.";
+    private const int FifoSlots = 64; // jacket/before/fifo_writes.c
 
     /// <summary>The input that a restart from this checkpoint would lose.</summary>
-    internal static IEnumerable<StatusProblem> Find(byte[] head, GroupFolder folder, UncoveredPaths uncovered) =>
-        from input in InputsOf(head)
-        where input.Any(one => one.InheritedInput is not null)
-            ? IsInheritedLost(input, folder)
-            : IsFifoLost(input) && !uncovered.IsIgnored(input[0].FifoPath!)
-        select new StatusProblem(
-            StatusProblem.LostInput,
-            $"A restart loses input: {NameOf(input)} has carried data from outside the group, which cannot be "
-            + $"repeated. {Remedy}");
-
-    /// <summary>Names the input of an earlier jacket, of which it is not known whether it is lost.</summary>
-    internal static void Warn(byte[] head, ILogger notices)
-    {
-        foreach (SavedDescriptor[] input in InputsOf(head).Where(all => all.All(one => one.Input is null)
-            && all.Any(one => one.InheritedInput is not null || !one.AwaitsWriter)))
-        {
-            notices.Tell(
-                $"Warning: {NameOf(input)} was a pipe or a socket from outside the group. That input cannot be "
-                + $"repeated, so the program's result may be wrong. {Remedy}");
-        }
-    }
-
-    /// <summary>The descriptors of each input.</summary>
-    private static IEnumerable<SavedDescriptor[]> InputsOf(byte[] head)
+    internal static IEnumerable<StatusProblem> Find(byte[] head, GroupFolder folder, UncoveredPaths uncovered)
     {
         SavedDescriptor[] all = [.. ProcessResources.AllOf(head).SelectMany(process => process.Descriptors)];
         HashSet<FileKey> fed = [.. all.Where(one => one.FeedsPipe).Select(one => one.Stamp.Key)];
-        return all.Where(one => one.InheritedInput is not null || one.FifoPath is not null)
-            .GroupBy(one => one.Stamp.Key).Where(same => !fed.Contains(same.Key)).Select(same => same.ToArray());
+        return
+            from same in all.Where(one => one.InheritedInput is not null || one.FifoPath is not null)
+                .GroupBy(one => one.Stamp.Key)
+            let input = same.ToArray()
+            let isInherited = input.Any(one => one.InheritedInput is not null)
+            let isUnknown = input.All(one => one.Input is null) // the jacket of 0.6.0 or earlier does not tell
+            where isInherited || !uncovered.IsIgnored(input[0].FifoPath!)
+            where fed.Contains(same.Key) ? IsWrittenFromOutside(input, head, folder)
+                : isUnknown ? isInherited || !input.All(one => one.AwaitsWriter)
+                : isInherited ? IsInheritedLost(input, folder)
+                : IsFifoLost(input)
+            select new StatusProblem(
+                StatusProblem.LostInput,
+                $"A restart loses input: {NameOf(input)} {(isUnknown ? "may have" : "has")} carried data from outside "
+                + $"the group, which cannot be repeated. {Remedy}");
+    }
+
+    /// <summary>
+    /// For a FIFO that the group has open for writing too: its time has changed since the checkpoint, and the group
+    /// has not written. A restart itself changes that time when it puts unread data back.
+    /// </summary>
+    private static bool IsWrittenFromOutside(SavedDescriptor[] input, byte[] head, GroupFolder folder)
+    {
+        FileStamp saved = input[0].Stamp;
+        ulong slot = saved.Key.Inode % FifoSlots;
+        return input[0].FifoPath is { } path && !input.Any(one => one.HasContent)
+            && FileState.Behind(path) is { } now && now.Key == saved.Key && now.WrittenNs != saved.WrittenNs
+            && Record("feeds") is not null && Record($"feeds-{slot}") is null
+            && (Record($"fed-{slot}")?.WrittenNs ?? 0) < (long)new SlabView(head).Head.MonotonicNs;
+
+        FileState? Record(string name) => FileState.Under(Path.Combine(folder.Connections, name));
     }
 
     private static string NameOf(SavedDescriptor[] input) => input.Min(one => one.InheritedInput) switch
@@ -72,7 +72,6 @@ internal static class LostInput
         FileState? here = FileState.Behind(input[0].FifoPath!) is { } now && now.Key == input[0].Stamp.Key ? now : null;
         bool hadWriter = !StateOf(input).HasFlag(InputStates.Closed) && !input.All(one => one.AwaitsWriter);
         bool isUnused = here is { } fifo && fifo.WrittenNs == fifo.Id.BornNs && StateOf(input) == InputStates.None;
-        return input[0].Input is not null
-            && ((hadWriter && !isUnused) || (here is not null && here.Value.WrittenNs != input[0].Stamp.WrittenNs));
+        return (hadWriter && !isUnused) || (here is not null && here.Value.WrittenNs != input[0].Stamp.WrittenNs);
     }
 }

@@ -29,6 +29,8 @@ internal sealed record RestartRequest
     /// <summary>Whether the restart goes on despite <see cref="RestartLosses"/>, as a failover always does.</summary>
     public bool AcceptsLoss { get; init; }
 
+    public bool RefusesLoss => !AcceptsLoss && !IsTakeOver;
+
     /// <summary>Whether the program has not run since its last checkpoint.</summary>
     internal bool WasStopped { get; init; }
 
@@ -192,7 +194,7 @@ internal sealed class ProgramRestart(
         long last = store.Read(state => state.LastNumber);
         foreach (ICheckpointParticipant participant in options.Participants)
         {
-            await participant.RestoringAsync(launch.Number, request.At is not null, cancellation).ConfigureAwait(false);
+            await participant.RestoringAsync(launch.Number, request, cancellation).ConfigureAwait(false);
         }
 
         jackets.Expect(restore);

@@ -40,7 +40,6 @@ internal sealed class RestartLosses(CheckpointServerOptions options, RestartRequ
 
         Require(losses, "Nothing was modified.");
         losses.ForEach(loss => request.Notices.Tell($"Warning: {loss}"));
-        LostInput.Warn(head, request.Notices);
     }
 
     /// <summary>Call it with the paths that could not be restored, while the restart can still be repeated.</summary>
@@ -58,7 +57,7 @@ internal sealed class RestartLosses(CheckpointServerOptions options, RestartRequ
 
     private void Require(List<string> losses, string state)
     {
-        if (losses.Count > 0 && request is { AcceptsLoss: false, IsTakeOver: false })
+        if (losses.Count > 0 && request.RefusesLoss)
         {
             throw new CheckpointFailedException(
                 $"'{options.Folder.Name}' is not resumed. {string.Join(' ', losses)} {state} To resume it anyway, "

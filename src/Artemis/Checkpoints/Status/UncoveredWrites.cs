@@ -29,10 +29,6 @@ internal sealed class UncoveredWrites
 
         AddConnections(folder, hasDoor: settings.HasOwnNetwork);
         Problems.AddRange(InlineCalls(folder, _uncovered));
-        if (Records(folder, "input-").Any())
-        {
-            Notes.Add(LostInput.Note);
-        }
     }
 
     internal List<StatusProblem> Problems { get; } = [];

@@ -108,8 +108,7 @@ internal sealed class BackupDispatcher(CheckpointServerOptions options, BackupRe
                 return true;
             }
 
-            why = $"This backup takes checkpoints only from {sender.Node}. To give it to another node, stop it, and "
-                + $"delete its checkpoints with 'ccrctl artemis remove {options.Folder.InShell}'.";
+            why = KnownSender.OnlyFrom(sender.Node, options.Folder);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

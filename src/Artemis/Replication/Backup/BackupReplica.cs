@@ -34,7 +34,7 @@ internal sealed class BackupReplica : ICheckpointSource, IAsyncDisposable
         _group = OpenedGroup.Open(options.Folder, options.Settings with { ChainMax = int.MaxValue });
         try
         {
-            Sender = new KnownSender(options.Folder, Store);
+            Sender = new KnownSender(options, Store);
         }
         catch
         {

@@ -1,4 +1,5 @@
 using Ccr.Artemis.Storage;
+using Ccr.Artemis.Storage.Files;
 using Microsoft.Extensions.Logging;
 using Microsoft.Win32.SafeHandles;
 
@@ -69,7 +70,7 @@ internal sealed class FileChangeUndo(UndoLog before, long sinceNs, DisplacedFile
         {
             (UndoRecord note, string path, string why) = _failed[i];
             bool isSameFile = applied.Id == note.Id;
-            if (note.Kind is not (UndoKind.Length or UndoKind.Content))
+            if (note.Kind is not (UndoKind.Length or UndoKind.Content or UndoKind.Metadata))
             {
                 continue;
             }
@@ -85,8 +86,8 @@ internal sealed class FileChangeUndo(UndoLog before, long sinceNs, DisplacedFile
             }
             else if (applied.Kind switch
             {
-                UndoKind.Content => isSameFile,
-                UndoKind.Length => isSameFile && applied.Value == 0,
+                UndoKind.Content => isSameFile && note.Kind != UndoKind.Metadata,
+                UndoKind.Length => isSameFile && note.Kind != UndoKind.Metadata && applied.Value == 0,
                 UndoKind.Exchanged or UndoKind.Metadata => false,
                 _ => SystemPaths.IsIn(path, applied.Path),
             })
@@ -120,8 +121,11 @@ internal sealed class FileChangeUndo(UndoLog before, long sinceNs, DisplacedFile
             case UndoKind.Name:
                 PutNameBack(note, now);
                 break;
-            case UndoKind.Length or UndoKind.Content:
-                PutBytesBack(note, now);
+            case UndoKind.Length or UndoKind.Content when Find(note, now) is var (path, file):
+                PutBytesBack(note, path, file);
+                break;
+            case UndoKind.Metadata when note.Value != 0 && Find(note, now) is var (path, file):
+                MetadataUndo.Apply(note, path, file);
                 break;
         }
     }
@@ -210,20 +214,23 @@ internal sealed class FileChangeUndo(UndoLog before, long sinceNs, DisplacedFile
 
     private static void GiveRights(UndoRecord note) => NamedFiles.SetRights(note.Path, note.Value);
 
-    private void PutBytesBack(UndoRecord note, FileState? now)
+    /// <summary>Null if it had lost its name before, and was copied: what became of it is of no account.</summary>
+    private (string Path, FileState File)? Find(UndoRecord note, FileState? now)
     {
         string path = _kept.GetValueOrDefault(note.Id, note.Path);
-        FileState? there = path == note.Path ? now : FileState.Under(path);
-        if (there is not { IsPlain: true } file || file.Id != note.Id)
+        if ((path == note.Path ? now : FileState.Under(path)) is { } file && file.Id == note.Id
+            && (file.IsPlain || note.Kind == UndoKind.Metadata))
         {
-            if (_notes.HadLostName(note.Id))
-            {
-                return; // it lost its name before, and was copied: what became of it afterwards is of no account
-            }
-
-            throw new IOException("Another program has replaced or removed it.");
+            return (path, file);
         }
 
+        return _notes.HadLostName(note.Id)
+            ? null
+            : throw new IOException("Another program has replaced or removed it.");
+    }
+
+    private void PutBytesBack(UndoRecord note, string path, FileState file)
+    {
         if (note.Kind == UndoKind.Length && file.Size < note.Value)
         {
             throw new IOException($"It has {file.Size} bytes, and had {note.Value}.");
@@ -235,6 +242,10 @@ internal sealed class FileChangeUndo(UndoLog before, long sinceNs, DisplacedFile
         }
 
         Write(note.Kind == UndoKind.Content ? note.Kept : null, note.Value, path);
+
+        // The record has the file's old time. Only the owner may set that, and the content is right without it.
+        FileTimes times = FileTimes.Changed(FileState.Under(note.Link)!.Value.WrittenNs);
+        _ = Libc.utimensat(Libc.AtFdCwd, path, ref times, 0);
     }
 
     /// <summary>What was kept, if that was more than the length.</summary>

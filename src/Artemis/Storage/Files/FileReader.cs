@@ -106,6 +106,20 @@ internal sealed class FileReader(string folder, BusyFiles busyFiles, WriteTracke
 
     private static bool IsOver(PendingFile one, long nowNs) => FileClock.IsOver(one.State.ChangedNs, nowNs);
 
+    /// <summary>
+    /// A write through a mapping changes the file's times only if its page is clean. So the dirty ones are sent to the
+    /// disk first, which protects them in every process, also in one that the server cannot see.
+    /// </summary>
+    private static void CleanPages(PendingFile one)
+    {
+        const uint WaitBefore = 1, Write = 2;
+        const int InputOutput = 5;
+        if (Libc.sync_file_range(one.File, 0, 0, WaitBefore | Write) != 0 && Libc.LastError == InputOutput)
+        {
+            throw Libc.Error($"'{one.Captured.Version.Name}' could not be written to its disk", InputOutput);
+        }
+    }
+
     /// <summary>Those whose next change could have the same time at a moment.</summary>
     private void ReadNow(long nowNs)
     {
@@ -141,6 +155,13 @@ internal sealed class FileReader(string folder, BusyFiles busyFiles, WriteTracke
     {
         using (one.File)
         {
+            // A small file that has only just changed is read again in any case.
+            FileVersion version = one.Captured.Version;
+            if (version.Size > SmallBytes || FileCapture.IsAsBefore(version, version.Size, version.ChangedNs))
+            {
+                CleanPages(one);
+            }
+
             FileContent.Read(one.File, one.State.Size, one.Before, _room, one.Captured.Chunks);
             one.HasChanged = FileState.Of(one.File) is not { } now
                 || now.ChangedNs != one.State.ChangedNs || now.Size != one.State.Size;

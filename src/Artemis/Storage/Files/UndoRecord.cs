@@ -29,7 +29,10 @@ internal enum UndoKind
     /// <summary>The file held what was copied.</summary>
     Content,
 
-    /// <summary>It had other permissions, times or extended attributes. They are replicated, but not undone.</summary>
+    /// <summary>
+    /// It had other permissions, times or extended attributes, or another owner; the value is its mode. With 0, the
+    /// record only names the file for the backup.
+    /// </summary>
     Metadata,
 }
 

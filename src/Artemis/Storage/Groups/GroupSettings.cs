@@ -91,8 +91,18 @@ public sealed record GroupSettings
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     internal int[]? CrashExitCodes { get; init; }
 
+    /// <summary>
+    /// Only in a home's order to restart a part: nobody has accepted a loss. A home of 0.7.0 never says so.
+    /// </summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    internal bool RefusesLoss { get; init; }
+
     /// <summary>This node's own options of 'artemis up', or null. They are neither stored nor sent.</summary>
     internal GroupSettings? OwnOptions { get; init; }
+
+    /// <summary>For a backup: the node of --primary, or null. It is neither stored here nor sent.</summary>
+    internal string? Primary { get; init; }
 
     /// <summary>Whether 'artemis up' has started the program, or serves it now.</summary>
     internal bool IsService => CommandHash is not null || OwnOptions is not null;

@@ -11,7 +11,8 @@
 #define WRITE_LOG_VERSION 3
 #define WRITE_LOG_OFFSET (3U << 20U) /* in the memory that all jackets share */
 #define TRACKED_FILES_MAX 32
-#define OPENERS_MAX 55
+#define OPENERS_MAX 28
+#define WRITERS_MAX 27
 #define HELD_FILES_MAX 256
 #define WRITTEN_RANGES_MAX 16384
 
@@ -25,11 +26,12 @@ struct tracked_file {
     uint32_t writers;           /* calls that are under way */
     uint32_t mappings_watched;  /* from this checkpoint on */
     uint32_t mappings_reported; /* of those that were watched from the last one on */
-    uint32_t sole_writer;       /* the process that makes the recorded writes, or 0 */
-    uint32_t writing_processes; /* 1 after a recorded write has succeeded */
+    uint32_t unused;
+    uint32_t writing_processes; /* that have made a recorded write */
     uint32_t may_be_mapped;     /* by a process whose mappings no hook sees */
     uint32_t opener_count;
     uint32_t openers[OPENERS_MAX]; /* the processes that have opened it */
+    uint32_t writer_ids[WRITERS_MAX];
 };
 
 struct written_range {

@@ -33,16 +33,6 @@ static bool note_hidden(uint32_t descriptor, void *unused)
     return true;
 }
 
-static void add_opener(struct tracked_file *file)
-{
-    uint32_t pid = (uint32_t)RAW(SYS_getpid);
-    for (uint32_t i = 0; i < file->opener_count; i++)
-        if (file->openers[i] == pid)
-            return;
-    if (file->opener_count < OPENERS_MAX)
-        file->openers[file->opener_count++] = pid;
-}
-
 /* The log must never count more than the kernel: O_PATH causes no event, and a checkpoint takes the events away. */
 void file_access_opened(int descriptor, uint64_t generation)
 {
@@ -52,7 +42,7 @@ void file_access_opened(int descriptor, uint64_t generation)
     struct change change = change_begin();
     if (change.is_held && generation == jacket_generation()) {
         keeper_lock();
-        add_opener(file);
+        writes_count_process(file->openers, &file->opener_count, OPENERS_MAX);
         keeper_unlock();
     }
     if (hides_mappings)
@@ -91,13 +81,21 @@ void file_access_hide_mappings(void)
     change_end(&change);
 }
 
+void file_access_hide_all(void)
+{
+    file_access_hide_mappings();
+    writes_bypassed_everywhere();
+}
+
 bool file_access_hides_mappings(void)
 {
     return hides_mappings;
 }
 
-void file_access_before_call(int number, long flags)
+void file_access_before_call(int number, const long *arguments)
 {
+    long flags = arguments[3];
+    writes_before_call(number, arguments);
     if (number == SYS_mremap || (number == SYS_mmap && (flags & MAP_SHARED) && !(flags & MAP_ANONYMOUS)))
         file_access_hide_mappings();
 }

@@ -20,9 +20,11 @@ void file_access_remapped(void);
 /* From now on, this process may map files without the hooks. */
 void file_access_hide_mappings(void);
 bool file_access_hides_mappings(void);
+/* It may also write without them. */
+void file_access_hide_all(void);
 
-/* Before a system call that bypasses the hooks. flags: its fourth argument. */
-void file_access_before_call(int number, long flags);
+/* Before a system call that bypasses the hooks. It reads up to four arguments. */
+void file_access_before_call(int number, const long *arguments);
 
 /* At the start, and at each checkpoint: notes the descriptors of a process that hides its mappings. */
 void file_access_report(void);

@@ -1,21 +1,38 @@
 #define _GNU_SOURCE
 #include "generated_code.h"
+#include <fcntl.h>
 #include <linux/seccomp.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/shm.h>
 #include "arena.h"
+#include "file_access.h"
+#include "keeper.h"
+#include "note.h"
 #include "outside.h"
 #include "reserved_signals.h"
 #include "syscalls.h"
 
-enum { HAS_CODE = 1, CANNOT_TRAP = 2 };
+enum { HAS_CODE = 1, CANNOT_TRAP = 2, HAS_LIBRARY = 4 };
 enum { GAP_BYTES_MAX = 64 << 20 };
 
 static bool is_watched, has_own_dispatch;
 static uint64_t passing_start, passing_end;
 static _Atomic unsigned state;
 static _Atomic char selector = SYSCALL_DISPATCH_FILTER_ALLOW; /* the kernel reads it at each call */
+
+/* The paths of the libraries whose inline calls are trapped, each with its NUL. */
+static char libraries[2 * PATH_BYTES];
+static _Atomic size_t libraries_bytes;
+
+static void report_untrapped(unsigned now)
+{
+    file_access_hide_all();
+    if (now & HAS_CODE)
+        outside_code("/proc/self/exe");
+    for (size_t at = 0; at < libraries_bytes; at += text_length(libraries + at) + 1)
+        outside_code(libraries + at);
+}
 
 /* The selector is set first, so no thread sees HAS_CODE while calls still pass. */
 static void add_state(unsigned bits)
@@ -26,10 +43,11 @@ static void add_state(unsigned bits)
         selector = SYSCALL_DISPATCH_FILTER_BLOCK;
     state |= bits;
     unsigned now = state;
-    if (now == (HAS_CODE | CANNOT_TRAP))
-        outside_code("/proc/self/exe");
-    if (now & CANNOT_TRAP)
+    if (now & CANNOT_TRAP) {
+        if (now != CANNOT_TRAP)
+            report_untrapped(now);
         selector = SYSCALL_DISPATCH_FILTER_ALLOW;
+    }
 }
 
 /* The kernel would put small mappings between the libraries, where calls pass. */
@@ -71,6 +89,33 @@ void generated_code_expect(uint64_t address)
         add_state(address >= passing_start && address < passing_end ? HAS_CODE | CANNOT_TRAP : HAS_CODE);
 }
 
+/* A relative path may lead elsewhere later. */
+static bool remember_library(const char *path)
+{
+    struct change change = change_begin();
+    keeper_lock();
+    const char *name = find_path(AT_FDCWD, path) ? KEEPER->path : path;
+    size_t at = 0, bytes = text_length(name) + 1;
+    while (at < libraries_bytes && !text_equal(libraries + at, name))
+        at += text_length(libraries + at) + 1;
+    bool has_room = at + bytes <= sizeof libraries;
+    if (has_room && at == libraries_bytes) {
+        copy_octets(libraries + at, name, bytes);
+        libraries_bytes += bytes;
+    }
+    keeper_unlock();
+    change_end(&change);
+    return has_room;
+}
+
+bool generated_code_add_library(const char *path, uint64_t address)
+{
+    if ((state & CANNOT_TRAP) || (address >= passing_start && address < passing_end) || !remember_library(path))
+        return false;
+    add_state(HAS_LIBRARY);
+    return !(state & CANNOT_TRAP);
+}
+
 void generated_code_stop_trapping(void)
 {
     add_state(CANNOT_TRAP);
@@ -105,11 +150,6 @@ bool generated_code_before_call(int number, long a, long b, long c, long d)
         return true;
     generated_code_stop_trapping();
     return false;
-}
-
-bool generated_code_is_watched(void)
-{
-    return is_watched;
 }
 
 bool program_dispatches_calls(void)

@@ -17,6 +17,7 @@
 #include <time.h>
 #include "common.h"
 #include "copies.h"
+#include "fifo_writes.h"
 #include "folders.h"
 #include "identity.h"
 #include "keeper.h"
@@ -37,11 +38,6 @@ static bool group_has(const char *name)
     char path[GROUP_PATH_BYTES];
     in_group_folder(path, name);
     return RAW(SYS_access, path, 0) == 0;
-}
-
-bool keep_is_for_backup(void)
-{
-    return group_has("has-backup") || group_has("outside-files");
 }
 
 /* What stands under a name goes on existing; where another file system is in the way, a copy does, if one is needed. */
@@ -92,11 +88,6 @@ void keep_name(struct change *change, int folder, const char *path, enum name_ch
     keeper_unlock();
 }
 
-static bool kernel_makes_it(const char *path)
-{
-    return text_starts(path, "/proc/") || text_starts(path, "/sys/");
-}
-
 /* The reverse of device_of. */
 static uint64_t stat_device(uint64_t device)
 {
@@ -112,12 +103,11 @@ static void keep_octets(int folder, const char *path, const struct found *file, 
     bool is_held = writes_is_held(stat_device(file->device), file->inode);
     if (file->links && !is_held && find_path(folder, path) && !kernel_makes_it(KEEPER->path)) {
         begin_note();
-        if (goes_on || !file->size || !KEEPER->is_on)
-            note("-length-", file, file->size);
-        else if (copies_keep())
-            note("-content-", file, file->size);
-        else
+        bool is_length = goes_on || !file->size || !KEEPER->is_on;
+        if (!is_length && !copies_keep())
             lose();
+        else if (note(is_length ? "-length-" : "-content-", file, file->size))
+            RAW(SYS_utimensat, AT_FDCWD, KEEPER->note, file->times, AT_SYMLINK_NOFOLLOW);
     }
     known_add_file(file, file->device, goes_on && file->size ? KNOWN_LENGTH : KNOWN_WHOLE);
 }
@@ -131,8 +121,13 @@ bool keep_opened(struct change *change, int folder, const char *path, int flags)
         keep_name(change, folder, path, NAME_GIVEN);
     if (error < 0 || (flags & (O_CREAT | O_EXCL)) == (O_CREAT | O_EXCL))
         return true;
+    if (S_ISFIFO(file.mode) && (flags & O_ACCMODE) != O_RDONLY)
+        fifo_writes_expect(file.inode, writes_are_seen());
     if (S_ISFIFO(file.mode) && (flags & O_ACCMODE) == O_WRONLY)
         outside_pipe_opened(folder, path);
+    struct tracked_file *tracked = flags & O_TRUNC ? writes_file(stat_device(file.device), file.inode) : 0;
+    if (tracked)
+        tracked->is_incomplete = 1;
     if (S_ISREG(file.mode) && keep_is_recording()) {
         bool goes_on = (flags & (O_ACCMODE | O_APPEND | O_TRUNC)) == (O_WRONLY | O_APPEND);
         keeper_lock();
@@ -152,33 +147,6 @@ void keep_cut(int descriptor)
     keeper_lock();
     keep_octets(AT_FDCWD, path, &file, false);
     keeper_unlock();
-}
-
-/* The record undoes nothing. It only names the file for the backup. */
-void keep_metadata(int descriptor, const char *path, int flags)
-{
-    char own[48];
-    struct found file;
-    if (!keep_is_recording() || find(descriptor, path ?: "", AT_EMPTY_PATH | (flags & AT_SYMLINK_NOFOLLOW), &file) < 0)
-        return;
-    if (!file.links || !(S_ISREG(file.mode) || S_ISDIR(file.mode) || S_ISLNK(file.mode)))
-        return;
-    numbered_path(own, sizeof own, "/proc/thread-self/fd/", (uint64_t)descriptor, "");
-    uint64_t key = known_name(file.device, "/"); /* no entry of a directory has this name */
-    keeper_lock();
-    if (!known_of_file(&file, file.device) && !known_of_file(&file, key) && keep_is_for_backup() &&
-        (S_ISLNK(file.mode) && path && *path ? split(path) && find_name(descriptor)
-                                             : find_path(descriptor, path && *path ? path : own))) {
-        begin_note();
-        note("-metadata-", &file, 0);
-        known_add_file(&file, key, KNOWN_WHOLE);
-    }
-    keeper_unlock();
-}
-
-void keep_linked(int directory, const char *path, int flags)
-{
-    keep_metadata(directory, path, flags & AT_SYMLINK_FOLLOW ? 0 : AT_SYMLINK_NOFOLLOW);
 }
 
 /* An open with O_CREAT has followed a dangling symbolic link, so the new name is known only now. */
@@ -203,6 +171,7 @@ void keep_made(int folder, const char *path)
     if (KEEPER->follows_link && !*path)
         keep_link_target(folder);
     known_add_file(&file, file.device, KNOWN_WHOLE);
+    known_add_file(&file, known_as_new(file.device), KNOWN_WHOLE);
     keeper_unlock();
 }
 
@@ -254,6 +223,7 @@ static void note_names_for_backup(void)
 void keep_if_begun(void)
 {
     identity_map();
+    fifo_writes_begin();
     if (KEEPER->round)
         return;
     in_folder(KEEPER->note);

@@ -7,9 +7,6 @@
 /* Whether changes are recorded: from the first checkpoint on, or from the start in a group with a backup. */
 bool keep_is_recording(void);
 
-/* Whether the group has a backup, or may get one again. */
-bool keep_is_for_backup(void);
-
 enum name_change {
     NAME_TAKEN,   /* whatever it leads to loses it */
     NAME_GIVEN,   /* to something new */
@@ -23,12 +20,6 @@ bool keep_opened(struct change *change, int folder, const char *path, int flags)
 
 /* Before an open file is cut. */
 void keep_cut(int descriptor);
-
-/* After the owner, permissions, times or extended attributes have changed. Without a path: the descriptor's file. */
-void keep_metadata(int descriptor, const char *path, int flags);
-
-/* Before a file gets another hard link, with the flags of linkat. A backup needs both names. */
-void keep_linked(int directory, const char *path, int flags);
 
 /* What was made a moment ago, by its name, or "" and a descriptor: nothing of it has to be kept. */
 void keep_made(int folder, const char *path);

@@ -17,6 +17,7 @@ struct keeper {
     uint32_t notes_names;         /* even without one, a backup needs to know which files change */
     uint32_t connections;         /* these two: outside.c */
     uint64_t created[CREATED_WORDS];
+    uint32_t writes_fifos;        /* fifo_writes.c: the group has opened one for writing */
     uint32_t round;               /* of what is known; 0 is none's */
     uint32_t follows_link;        /* the thread that is creating a file through a symbolic link */
     uint32_t has_copied;          /* the copier's answer */
@@ -30,6 +31,7 @@ struct keeper {
     uint32_t link_count;          /* these two: links.c */
     char links[LINKS_MOST][512];
     uint64_t scanned[SCANNED_MAX]; /* traps/inline_calls.c */
+    char attribute[256 + 65536];   /* keep_metadata.c: a name with its NUL, and the value */
     uint8_t stack[16384] __attribute__((aligned(64))); /* the copier's */
 };
 

@@ -25,4 +25,10 @@ void known_before_removal(const struct found *file);
 /* That number: of the name and the device of its folder. */
 uint64_t known_name(uint64_t device, const char *name);
 
+/* The number that marks a file which was made since the checkpoint. No entry of a directory has this name. */
+static inline uint64_t known_as_new(uint64_t device)
+{
+    return known_name(device, "/");
+}
+
 #endif

@@ -21,8 +21,14 @@ long find(int folder, const char *path, int flags, struct found *found)
     *found = (struct found){
         .inode = file.stx_ino, .device = (uint64_t)file.stx_dev_major << 32 | file.stx_dev_minor,
         .born_ns = file.stx_mask & STATX_BTIME ? born_ns : 0, .size = file.stx_size, .mode = file.stx_mode,
-        .links = file.stx_nlink};
+        .links = file.stx_nlink, .user = file.stx_uid, .group = file.stx_gid,
+        .times = {{file.stx_atime.tv_sec, file.stx_atime.tv_nsec}, {file.stx_mtime.tv_sec, file.stx_mtime.tv_nsec}}};
     return 0;
+}
+
+bool kernel_makes_it(const char *path)
+{
+    return text_starts(path, "/proc/") || text_starts(path, "/sys/");
 }
 
 struct writer in_folder(char *to)

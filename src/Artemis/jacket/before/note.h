@@ -5,6 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include "change.h"
+#include "syscalls.h"
 #include "text.h"
 
 #define PERMISSIONS 07777
@@ -17,8 +18,13 @@ struct found {
     uint64_t size;
     uint32_t mode;
     uint32_t links;
+    uint32_t user, group;
+    struct kernel_timespec times[2]; /* of access and of modification */
 };
 long find(int folder, const char *path, int flags, struct found *found);
+
+/* Whether it is in /proc or /sys. */
+bool kernel_makes_it(const char *path);
 
 /* Splits a name into folder and last part, in KEEPER; false: it cannot be given or taken ("/", ".."). */
 bool split(const char *path);

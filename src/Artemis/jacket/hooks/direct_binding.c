@@ -3,7 +3,7 @@
 #include "real.h"
 #include <sys/auxv.h>
 #include "interposers.h"
-#include "keep.h"
+#include "change.h"
 #include "keeper.h"
 #include "note.h"
 #include "syscalls.h"
@@ -87,6 +87,6 @@ void redirect_libc_symbols(void)
 
 __attribute__((constructor)) static void redirect_at_start(void)
 {
-    if (jacket_is_on() && keep_is_for_backup())
+    if (jacket_is_on())
         redirect_once(false);
 }

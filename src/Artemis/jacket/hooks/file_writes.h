@@ -6,7 +6,17 @@
 #include <sys/types.h>
 #include "writes.h"
 
-/* As writes_try, with the result and errno of the C library. */
+/* A system call of the write family. */
+struct write_call {
+    long number;
+    int descriptor;
+    const void *data;
+    uint64_t count;
+    int64_t offset; /* or AT_POSITION */
+    int flags;
+};
+
+/* Makes the call if its file is tracked, with the result and errno of the C library. False: the caller makes it. */
 bool write_tracked(struct write_call call, ssize_t *result);
 
 #endif

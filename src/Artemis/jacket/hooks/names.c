@@ -3,6 +3,7 @@
 #define FILE_HOOKS
 #include "real.h"
 #include "keep.h"
+#include "keep_metadata.h"
 #include "links.h"
 #include "outside.h"
 #include "renames.h"

@@ -7,6 +7,7 @@
 #include "real.h"
 #include "file_access.h"
 #include "keep.h"
+#include "writes.h"
 
 #include <stdarg.h>
 #include <string.h>
@@ -149,6 +150,7 @@ HOOK FILE *freopen(const char *path, const char *mode, FILE *before)
         change = opening_without_cancel(AT_FDCWD, path, flags_of(mode));
     } else if (may_change(flags_of(mode)) && (change = change_begin()).is_held) {
         keep_cut(fileno(before));
+        writes_bypassed(fileno(before));
         defer_cancel(&change);
     }
     FILE *file = real()->freopen(path, mode, before);
@@ -199,7 +201,11 @@ HOOK int ftruncate(int descriptor, off_t length)
     struct change change = change_begin();
     if (change.is_held)
         keep_cut(descriptor);
+    struct logged_write logged;
+    bool is_tracked = writes_begin(&logged, descriptor);
     int result = real()->ftruncate(descriptor, length);
+    if (is_tracked)
+        writes_end(&logged, length, result < 0 ? -1 : length < logged.size ? logged.size - length : 0);
     change_end(&change);
     return result;
 }

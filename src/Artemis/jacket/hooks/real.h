@@ -9,9 +9,11 @@
 #include "reserved_signals.h"
 #include "wire.h"
 
+#include <aio.h>
 #include <dirent.h>
 #include <dlfcn.h>
 #include <errno.h>
+#include <execinfo.h>
 #include <fcntl.h>
 #include <mntent.h>
 #include <mqueue.h>
@@ -21,6 +23,7 @@
 #include <semaphore.h>
 #include <signal.h>
 #include <spawn.h>
+#include <stdarg.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,12 +31,14 @@
 #include <sys/eventfd.h>
 #include <sys/file.h>
 #include <sys/inotify.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/msg.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/select.h>
 #include <sys/sem.h>
+#include <sys/sendfile.h>
 #include <sys/shm.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
@@ -68,6 +73,10 @@ int __openat_2(int folder, const char *path, int flags);
 int __open(const char *path, int flags, mode_t mode);
 int __open64(const char *path, int flags, mode_t mode);
 int __connect(int descriptor, const struct sockaddr *address, socklen_t length);
+/* What wrappers of write call, and what _FORTIFY_SOURCE makes of dprintf. */
+ssize_t __write(int descriptor, const void *buffer, size_t bytes);
+ssize_t __pwrite64(int descriptor, const void *buffer, size_t bytes, off_t offset);
+int __vdprintf_chk(int descriptor, int flag, const char *format, va_list values);
 /* Since glibc 2.39. They give a pidfd in place of the process ID. */
 extern __typeof__(posix_spawn) pidfd_spawn, pidfd_spawnp;
 /* An older name of fopen. */
@@ -80,6 +89,8 @@ FILE *_IO_fopen(const char *path, const char *mode);
     X(read) X(readv) X(write) X(writev) X(recv) X(recvfrom) X(recvmsg) X(recvmmsg) X(send) X(sendto) X(sendmsg) \
     X(sendmmsg) X(accept4) X(connect) X(setsockopt) X(shutdown) X(listen) X(getsockname) X(getpeername) X(flock) \
     X(pwrite) X(pwritev) X(pwritev2) X(__open) X(__open64) X(__connect) X(pidfd_spawn) X(pidfd_spawnp) \
+    X(fallocate) X(posix_fallocate) X(sendfile) X(splice) X(copy_file_range) X(__write) X(__pwrite64) X(aio_write) \
+    X(lio_listio) X(backtrace_symbols_fd) X(ioctl) X(vdprintf) X(__vdprintf_chk) \
     X(close) X(close_range) X(dup) X(dup2) X(dup3) X(fcntl) X(fcntl64) \
     X(timer_create) X(timer_delete) X(timer_settime) X(eventfd) X(pthread_create) X(sigaltstack) \
     X(_Fork) X(clone) X(execve) X(execvpe) X(fexecve) X(execveat) X(posix_spawn) X(posix_spawnp) X(system) X(popen) \

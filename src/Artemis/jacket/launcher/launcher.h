@@ -75,6 +75,7 @@ int is_crash_code(const struct options *options, int code);
 /* inputs.c. The first comes before the program starts, and the last when the descriptor of the second is readable. */
 void watch_inputs(const struct options *options, int only_standard);
 int input_events(void);
+int input_reads(void);
 void record_inputs(const struct options *options);
 
 /* secrets.c. The first returns 0 or an errno, the second a descriptor to poll or -1. */

@@ -59,12 +59,13 @@ int pass_signals_on(const struct options *options, int channel, int signals)
         {.fd = signals, .events = POLLIN},
         {.fd = watch_secrets(options), .events = POLLIN},
         {.fd = input_events(), .events = POLLIN},
+        {.fd = input_reads(), .events = POLLIN},
     };
     for (;;) {
         struct notice notice;
         if (poll(waits, sizeof waits / sizeof *waits, -1) < 0)
             continue;
-        if (waits[3].revents)
+        if (waits[3].revents || waits[4].revents)
             record_inputs(options);
         if (waits[0].revents) {
             ssize_t got = recv(channel, &notice, sizeof notice, 0);
@@ -103,6 +104,7 @@ int supervise(const struct launch *launch, const struct options *options)
     if (init == 0) {
         close(channels[0]);
         close(input_events());
+        close(input_reads());
         run_init(launch, options, channels[1], &users_mask);
     }
     close(channels[1]);

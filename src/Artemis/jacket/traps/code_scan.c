@@ -5,6 +5,7 @@
 #include <sys/mman.h>
 #include "call.h"
 #include "instruction.h"
+#include "writes.h"
 
 enum { RAX, RCX, RDX, RSI = 6, RDI, R10 = 10, R11, CALLER_SAVED = 0x0fc7 };
 enum {
@@ -53,6 +54,15 @@ static bool may_map(const struct state *state)
     int32_t number = state->value[RAX], flags = state->value[R10];
     bool may_share_file = !is_known(state, R10) || ((flags & MAP_SHARED) && !(flags & MAP_ANONYMOUS));
     return !is_known(state, RAX) || number == SYS_mremap || (number == SYS_mmap && may_share_file);
+}
+
+static bool may_overwrite(const struct state *state)
+{
+    int32_t number = state->value[RAX];
+    if (!is_known(state, RAX) || number == SYS_ftruncate)
+        return true;
+    return writes_target_argument(number) >= 0 &&
+           (number != SYS_ioctl || !is_known(state, RSI) || writes_is_clone((uint32_t)state->value[RSI]));
 }
 
 static void load(struct walk *walk, unsigned number, bool is_constant, int32_t value)
@@ -155,7 +165,8 @@ static unsigned range_effects(const uint8_t *start, const uint8_t *end, bool is_
         struct instruction one = instruction_at(walk.now.at, end);
         bool counts = (walk.loaded & expected) == expected && (is_function || walk.now.at + one.length == end);
         if (one.opcode == SYSCALL && one.length == 2 && counts)
-            effects |= (may_write(&walk.now) ? MAY_WRITE : 0) | (may_map(&walk.now) ? MAY_MAP : 0);
+            effects |= (may_write(&walk.now) ? MAY_WRITE : 0) | (may_map(&walk.now) ? MAY_MAP : 0) |
+                       (may_overwrite(&walk.now) ? MAY_OVERWRITE : 0);
         if (one.length) {
             step(&walk, &one);
         } else {

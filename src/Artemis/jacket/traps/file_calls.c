@@ -7,11 +7,13 @@
 #include "call.h"
 #include "identity.h"
 #include "keep.h"
+#include "keep_metadata.h"
 #include "links.h"
 #include "names.h"
 #include "outside.h"
 #include "renames.h"
 #include "watched.h"
+#include "writes.h"
 
 enum { CHANGING_FLAGS = O_ACCMODE | O_CREAT | O_TRUNC };
 
@@ -85,6 +87,7 @@ static long truncate_file(struct call *call)
     struct change change = change_begin();
     if (change.is_held)
         keep_cut((int)call->argument[0]);
+    writes_bypassed((int)call->argument[0]);
     return finish(&change, perform(call));
 }
 
@@ -138,31 +141,47 @@ static long bind_socket(struct call *call)
     return *path ? change_name(call, (struct name){AT_FDCWD, path}, NAME_GIVEN) : perform(call);
 }
 
-static void keep_metadata_of(const struct call *call)
+static enum metadata_aspect aspect_of(const struct call *call)
+{
+    switch (call->number) {
+    case SYS_chmod: case SYS_fchmod: case SYS_fchmodat: case SYS_fchmodat2:
+        return METADATA_RIGHTS;
+    case SYS_chown: case SYS_lchown: case SYS_fchown: case SYS_fchownat:
+        return METADATA_OWNER;
+    case SYS_utime: case SYS_utimes: case SYS_futimesat: case SYS_utimensat:
+        return METADATA_TIMES;
+    default:
+        return METADATA_ATTRIBUTE;
+    }
+}
+
+static struct metadata_call metadata_call_of(const struct call *call)
 {
     const long *a = call->argument;
+    const char *first = (const char *)a[0], *second = (const char *)a[1];
+    enum metadata_aspect aspect = aspect_of(call);
     switch (call->number) {
     case SYS_fchmod: case SYS_fchown: case SYS_fsetxattr: case SYS_fremovexattr:
-        return keep_metadata((int)a[0], 0, 0);
+        return (struct metadata_call){aspect, (int)a[0], 0, 0, second};
     case SYS_fchmodat: case SYS_futimesat:
-        return keep_metadata((int)a[0], (const char *)a[1], 0);
+        return (struct metadata_call){aspect, (int)a[0], second, 0, 0};
     case SYS_fchmodat2: case SYS_utimensat:
-        return keep_metadata((int)a[0], (const char *)a[1], (int)a[3]);
+        return (struct metadata_call){aspect, (int)a[0], second, (int)a[3], 0};
     case SYS_fchownat:
-        return keep_metadata((int)a[0], (const char *)a[1], (int)a[4]);
+        return (struct metadata_call){aspect, (int)a[0], second, (int)a[4], 0};
     case SYS_lchown: case SYS_lsetxattr: case SYS_lremovexattr:
-        return keep_metadata(AT_FDCWD, (const char *)a[0], AT_SYMLINK_NOFOLLOW);
+        return (struct metadata_call){aspect, AT_FDCWD, first, AT_SYMLINK_NOFOLLOW, second};
     default:
-        return keep_metadata(AT_FDCWD, (const char *)a[0], 0);
+        return (struct metadata_call){aspect, AT_FDCWD, first, 0, second};
     }
 }
 
 static long set_metadata(struct call *call)
 {
     struct change change = change_begin();
+    struct kept_metadata kept = keep_metadata(&change, metadata_call_of(call));
     long result = perform(call);
-    if (result == 0 && change.is_held)
-        keep_metadata_of(call);
+    keep_metadata_done(&change, &kept, result == 0);
     return finish(&change, result);
 }
 

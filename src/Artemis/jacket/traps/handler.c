@@ -58,7 +58,7 @@ long handle_call(struct call *call)
 static long handle_dispatched(struct call *call, uint32_t architecture)
 {
     const long *a = call->argument;
-    file_access_before_call((int)call->number, a[3]);
+    file_access_before_call((int)call->number, a);
     if (architecture == AUDIT_ARCH_X86_64 && generated_code_before_call((int)call->number, a[0], a[1], a[2], a[3]))
         return apply_rule(call, true);
     generated_code_stop_trapping();

@@ -11,6 +11,7 @@
 #include "outside.h"
 #include "reserved_signals.h"
 #include "syscalls.h"
+#include "writes.h"
 
 static bool is_on;
 static uint64_t loads, unloads, checked; /* the loader's counters, and the length of its list, at the last check */
@@ -57,7 +58,7 @@ static unsigned scan(const struct dl_phdr_info *object)
     return effects;
 }
 
-/* The group's processes share their results. An entry is a hash of the file's identity, with the result in two bits. */
+/* The group's processes share their results. An entry is a hash of the file's identity, with the result in three bits. */
 static unsigned effects_of(const struct dl_phdr_info *object)
 {
     const uint64_t multiplier = 0x9e3779b97f4a7c15;
@@ -67,10 +68,10 @@ static unsigned effects_of(const struct dl_phdr_info *object)
     if (RAW(SYS_stat, path_of(object), &file) != 0)
         return scan(object);
     uint64_t changed_ns = (uint64_t)file.st_ctim.tv_sec * 1000000000 + (uint64_t)file.st_ctim.tv_nsec;
-    uint64_t hash = ((file.st_dev * multiplier + file.st_ino) * multiplier + changed_ns) * multiplier & ~3ull;
+    uint64_t hash = ((file.st_dev * multiplier + file.st_ino) * multiplier + changed_ns) * multiplier & ~7ull;
     volatile uint64_t *place = &KEEPER->scanned[(hash >> 32) % SCANNED_MAX];
     uint64_t entry = *place;
-    if ((entry & ~3ull) != hash)
+    if ((entry & ~7ull) != hash)
         *place = entry = hash | scan(object);
     return entry & ALL_EFFECTS;
 }
@@ -101,12 +102,16 @@ static int check_object(struct dl_phdr_info *object, size_t size, void *count)
     check_writable_code(object);
     bool is_trapped = index == 0 && calls_are_trapped && filter_covers(object->dlpi_addr);
     unsigned effects = is_trapped && bypasses_library ? ALL_EFFECTS : effects_of(object);
+    if (index > 0 && (effects & MAY_WRITE) && generated_code_add_library(path_of(object), object->dlpi_addr))
+        return 0;
     if (bypasses_library || (effects & MAY_MAP))
         file_access_hide_mappings();
+    if (bypasses_library || (effects & MAY_OVERWRITE))
+        writes_bypassed_everywhere();
     if (is_trapped || !(effects & MAY_WRITE))
         return 0;
     outside_code(path_of(object));
-    generated_code_stop_trapping(); /* such code may block SIGSYS, or have no stack for a handler */
+    generated_code_stop_trapping(); /* it may block SIGSYS unseen */
     return 0;
 }
 

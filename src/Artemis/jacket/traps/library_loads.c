@@ -9,7 +9,8 @@
 #include "generated_code.h"
 #include "inline_calls.h"
 #include "instruction.h"
-#include "keep.h"
+#include "change.h"
+#include "file_access.h"
 #include "outside.h"
 #include "syscalls.h"
 #include "text.h"
@@ -74,7 +75,7 @@ static __attribute__((used)) void *before_dlopen(void)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     void *function = real()->dlopen;
-    if (jacket_is_on() && keep_is_for_backup())
+    if (jacket_is_on())
         pthread_once(&once, prepare_for_loads);
     return function;
 }
@@ -85,6 +86,7 @@ static __attribute__((used)) void *before_dlmopen(Lmid_t namespace, const char *
     before_dlopen();
     if (namespace != LM_ID_BASE && path && jacket_is_on()) {
         outside_code(path);
+        file_access_hide_all();
         generated_code_stop_trapping();
     }
     return real()->dlmopen;

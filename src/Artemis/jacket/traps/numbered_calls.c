@@ -28,7 +28,7 @@ static __attribute__((used)) long diverted_call(int number, long a, long b, long
 
 static __attribute__((used)) void announced_call(int number, long a, long b, long c, long d)
 {
-    file_access_before_call(number, d);
+    file_access_before_call(number, (const long[]){a, b, c, d});
     generated_code_before_call(number, a, b, c, d);
 }
 
@@ -55,7 +55,9 @@ __asm__(".pushsection .text\n .globl syscall\n .type syscall, @function\n syscal
         DIVERT(SYS_landlock_restrict_self)
         ANNOUNCE(SYS_mmap) ANNOUNCE(SYS_mprotect) ANNOUNCE(SYS_pkey_mprotect) ANNOUNCE(SYS_shmat) ANNOUNCE(SYS_prctl)
         ANNOUNCE(SYS_seccomp) ANNOUNCE(SYS_clone) ANNOUNCE(SYS_clone3) ANNOUNCE(SYS_fork) ANNOUNCE(SYS_vfork)
-        ANNOUNCE(SYS_mremap)
+        ANNOUNCE(SYS_mremap) ANNOUNCE(SYS_write) ANNOUNCE(SYS_writev) ANNOUNCE(SYS_pwrite64) ANNOUNCE(SYS_pwritev)
+        ANNOUNCE(SYS_pwritev2) ANNOUNCE(SYS_sendfile) ANNOUNCE(SYS_splice) ANNOUNCE(SYS_copy_file_range)
+        ANNOUNCE(SYS_fallocate) ANNOUNCE(SYS_ioctl)
         "1: mov %rdi, %rax\n mov %rsi, %rdi\n mov %rdx, %rsi\n mov %rcx, %rdx\n"
         "mov %r8, %r10\n mov %r9, %r8\n mov 8(%rsp), %r9\n"
         "syscall\n"

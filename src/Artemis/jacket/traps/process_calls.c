@@ -94,7 +94,7 @@ static long protect_memory(struct call *call)
 static long map_memory(struct call *call)
 {
     const long *a = call->argument;
-    bool prefers_low = !a[0] && (a[2] & PROT_EXEC) && bypasses_library && generated_code_is_watched();
+    bool prefers_low = !a[0] && (a[2] & PROT_EXEC) && bypasses_library;
     long low = prefers_low ? RAW(SYS_mmap, 0, a[1], a[2], a[3] | MAP_32BIT, a[4], a[5]) : -1;
     return low >= 0 ? low : protect_memory(call);
 }

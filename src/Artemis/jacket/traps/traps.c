@@ -144,12 +144,10 @@ void traps_watch_code(void)
     struct span libraries = {.start = ~0ull};
     if (!vector) /* a restart */
         return;
-    if (keep_is_for_backup()) {
-        if (!bypasses_library) /* else nearly every call would be trapped */
-            dl_iterate_phdr(add_library, &libraries);
-        reserve_sigsys(handle_trap);
-        generated_code_begin(libraries.start, libraries.end);
-    }
+    if (!bypasses_library) /* else nearly every call would be trapped */
+        dl_iterate_phdr(add_library, &libraries);
+    reserve_sigsys(handle_trap);
+    generated_code_begin(libraries.start, libraries.end);
     inline_calls_begin();
 }
 

@@ -133,6 +133,9 @@ internal static partial class Libc
     internal static partial int fdatasync(SafeFileHandle file);
 
     [LibraryImport("libc", SetLastError = true)]
+    internal static partial int sync_file_range(SafeFileHandle file, long offset, long length, uint flags);
+
+    [LibraryImport("libc", SetLastError = true)]
     internal static partial int fanotify_init(uint flags, uint openFlags);
 
     [LibraryImport("libc", SetLastError = true)]

@@ -25,6 +25,9 @@ internal static partial class Libc
     internal static partial nint lgetxattr(string path, string name, byte[] value, nint size);
 
     [LibraryImport("libc", SetLastError = true, StringMarshallingCustomType = typeof(FileNames))]
+    internal static partial nint fgetxattr(SafeFileHandle file, string name, nint value, nint size);
+
+    [LibraryImport("libc", SetLastError = true, StringMarshallingCustomType = typeof(FileNames))]
     internal static partial int lsetxattr(string path, string name, byte[] value, nint size, int flags);
 
     [LibraryImport("libc", SetLastError = true, StringMarshallingCustomType = typeof(FileNames))]

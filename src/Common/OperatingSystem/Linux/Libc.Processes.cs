@@ -23,6 +23,9 @@ internal static partial class Libc
     [LibraryImport("libc")]
     internal static partial uint geteuid();
 
+    [LibraryImport("libc")]
+    internal static partial uint getegid();
+
     [LibraryImport("libc", SetLastError = true)]
     internal static partial int getrlimit(int resource, ref ResourceLimit limit);
 

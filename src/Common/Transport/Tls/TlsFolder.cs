@@ -24,6 +24,11 @@ internal sealed class TlsFolder(string path)
     /// <summary>True where it has the files of an <see cref="ApplicationCertificate"/> instead.</summary>
     public bool IsShared => !Exists && File.Exists(Path.Combine(Root, "tls.crt"));
 
+    /// <summary>True in a program under ARTEMIS, whose launcher covers the folder (launcher/secrets.c).</summary>
+    public bool IsHidden => OperatingSystem.IsLinux() && Directory.Exists(Root)
+        && File.GetUnixFileMode(Root) == UnixFileMode.None
+        && File.ReadAllText("/proc/self/mountinfo").Contains(" - tmpfs hidden ", StringComparison.Ordinal);
+
     /// <summary>How this node's certificates are renewed.</summary>
     public CertificateRenewal Renewal => new(this);
 

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using Ccr.Artemis;
 using Ccr.Client;
 using Ccr.Common.Utilities;
+using Ccr.Protocol.Names;
 
 namespace Ccr.Ccrctl.Commands;
 
@@ -23,6 +24,24 @@ internal static class ArtemisBackupCommand
     {
         Description = "a command to run before the program resumes here, in a failover and in a switchover",
         HelpName = "COMMAND",
+    };
+
+    public static Option<string?> PrimaryOption() => new("--primary")
+    {
+        Description =
+            "the node that runs the program at first; needed if the backup trusts other nodes than it and the witness",
+        HelpName = "NODE",
+        CustomParser = result =>
+        {
+            string typed = result.Tokens[0].Value;
+            if (!NodeName.TryParse(typed.Trim().ToLowerInvariant(), out NodeName node))
+            {
+                result.AddError($"--primary takes a node name, and '{typed}' is not one.");
+                return null;
+            }
+
+            return node.Value;
+        },
     };
 
     public static Command Create(ArtemisOptions options)
@@ -48,10 +67,10 @@ internal static class ArtemisBackupCommand
             Description = "a command that makes sure that the other machine is off, and exits with 0 when it is",
             HelpName = "COMMAND",
         };
-        Option<string?> onTakeOver = OnTakeOverOption();
+        Option<string?> onTakeOver = OnTakeOverOption(), primary = PrimaryOption();
         Command command = new("backup", "Stores the checkpoints of a program that runs on another node (--data)")
         {
-            name, listen, host, keep, takeOver, fence, onTakeOver,
+            name, primary, listen, host, keep, takeOver, fence, onTakeOver,
         };
         command.Validators.Add(result =>
         {
@@ -66,7 +85,12 @@ internal static class ArtemisBackupCommand
             string node = options.NodeOf(parse) ?? throw new CommandFailedException(
                 ExitCodes.Usage, "A backup needs a node. Specify its data directory with --data.");
             GroupFolder folder = options.FolderOf(parse, parse.GetRequiredValue(name));
-            GroupSettings settings = new() { Node = node, Keep = ArtemisOptions.KeepOf(parse, keep) };
+            GroupSettings settings = new()
+            {
+                Node = node,
+                Keep = ArtemisOptions.KeepOf(parse, keep),
+                Primary = parse.GetValue(primary),
+            };
             Backup backup = new(
                 folder, settings, parse.GetRequiredValue(listen), ArtemisOptions.HostOf(parse, host),
                 parse.GetValue(takeOver) is { } time

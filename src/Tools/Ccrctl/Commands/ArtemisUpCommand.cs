@@ -33,6 +33,7 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
     private readonly ArtemisCrashOptions _crashes = new();
     private readonly Option<bool> _acceptLoss = ArtemisRunCommands.AcceptLossOption();
     private readonly Option<string?> _onTakeOver = ArtemisBackupCommand.OnTakeOverOption();
+    private readonly Option<string?> _primary = ArtemisBackupCommand.PrimaryOption();
     private readonly Option<string> _takeOver = new("--take-over")
     {
         Description = "as the backup, resume the program when the primary has been silent this long",
@@ -51,6 +52,7 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
             "up", "Starts a program, resumes it, or keeps its backup, as the group's state requires");
         _program.Outside.DescribeForUp();
         _program.Every.Description = "time between two checkpoints; by default 1s if the group has no door";
+        command.Options.Add(_primary);
         command.Options.Add(_takeOver);
         command.Options.Add(_onTakeOver);
         command.Options.Add(_parts);
@@ -117,7 +119,8 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
             EveryMs = typed is { EveryMs: 0, Doors.Count: 0 } ? EveryMsWithoutDoor : typed.EveryMs,
         };
         GroupSettings settings = parse.GetValue(_parts) ? typed : typed with { Listen = null, ListenHost = null };
-        GroupSettings ofBackup = new() { Node = typed.Node, Keep = typed.Keep, OwnOptions = settings };
+        GroupSettings ofBackup =
+            new() { Node = typed.Node, Keep = typed.Keep, OwnOptions = settings, Primary = parse.GetValue(_primary) };
         return (
             settings with { OwnOptions = settings },
             new(folder, ofBackup, typed.Listen!, typed.ListenHost,

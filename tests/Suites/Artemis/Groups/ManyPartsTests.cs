@@ -20,7 +20,7 @@ public sealed class ManyPartsTests : IAsyncLifetime
     [Fact]
     public async Task Three_nodes_go_back_together_where_they_are_and_at_their_backup()
     {
-        await _osaka.KeepBackupAsync();
+        await _osaka.KeepBackupAsync("--primary", "tokyo");
         _tokyo.Begin("run", [
             "--group", "p", "--listen", "127.0.0.1:0", "--every", "100ms", "--backup", "osaka", .. At(1, "output")]);
         await HoldsAsync(() => _tokyo.Group.Member is not null, "the group runs");

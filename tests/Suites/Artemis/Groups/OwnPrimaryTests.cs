@@ -8,6 +8,27 @@ namespace Ccr.Artemis.Groups;
 [Trait("Category", "Long")]
 public sealed class OwnPrimaryTests
 {
+    [Fact]
+    public async Task A_new_backup_that_trusts_two_nodes_does_not_take_the_first_sender()
+    {
+        using Work work = new();
+        await using Machine osaka = new("osaka", work.Folder);
+        await using Machine tokyo = new("tokyo", work.Folder);
+        await using Machine kyoto = new("kyoto", work.Folder);
+        await osaka.StartAsync(null);
+        await tokyo.StartAsync(osaka);
+        await kyoto.StartAsync(osaka);
+
+        (int code, string said) = await osaka.AskAsync("backup", "p");
+        await osaka.KeepBackupAsync("--primary", "tokyo");
+        await kyoto.RunAsync("sleep 700", osaka);
+
+        Assert.Equal(1, code);
+        Assert.Contains("--primary", said, StringComparison.Ordinal);
+        await Until.TrueAsync(
+            () => kyoto.Said.Contains("only from tokyo", StringComparison.Ordinal), "kyoto is told", limitMs: 90_000);
+    }
+
     /// <param name="isUpgraded">Whether the backup's directory is as release 0.6.0 has left it.</param>
     [Theory]
     [InlineData(false)]
@@ -21,7 +42,7 @@ public sealed class OwnPrimaryTests
         await osaka.StartAsync(null);
         await tokyo.StartAsync(osaka);
         await kyoto.StartAsync(osaka);
-        await osaka.KeepBackupAsync();
+        await osaka.KeepBackupAsync("--primary", "tokyo");
         await tokyo.RunAsync("sleep 600", osaka);
         await Until.TrueAsync(() => osaka.Newest > 0, "osaka has a checkpoint", limitMs: 90_000);
         await tokyo.KillServerAsync();

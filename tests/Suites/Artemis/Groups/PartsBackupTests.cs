@@ -22,7 +22,7 @@ public sealed class PartsBackupTests : IAsyncLifetime
     public async Task A_ring_goes_on_at_the_backup_when_its_home_is_lost_and_the_part_that_is_left_ends()
     {
         string ring = $"exec python3 {Rounds.Named("far_ring.py")}";
-        await _osaka.KeepBackupAsync("--take-over", "2s", "--fence", _tokyo.Fence);
+        await _osaka.KeepBackupAsync("--primary", "tokyo", "--take-over", "2s", "--fence", _tokyo.Fence);
         await RunAsync("--", "sh", "-c", $"{ring} home > output 2>&1");
         _nara.Begin("join", "p", "--", "sh", "-c", $"{ring} part > far 2>&1");
         await Rounds.GoOnAsync(_work);
@@ -41,7 +41,7 @@ public sealed class PartsBackupTests : IAsyncLifetime
     [Fact]
     public async Task Parts_come_and_go_at_one_address_and_those_that_the_backup_could_not_run_are_refused()
     {
-        await _osaka.KeepBackupAsync();
+        await _osaka.KeepBackupAsync("--primary", "tokyo");
         await RunAsync("--files", "data", "--", "sleep", "600");
 
         (int code, string said) = await _nara.AskAsync("join", "p", "--files", "data/deep", "--", "true");
@@ -72,7 +72,7 @@ public sealed class PartsBackupTests : IAsyncLifetime
     [Fact]
     public async Task A_part_that_is_damaged_at_the_backup_is_found_by_verify_and_named_by_a_restart()
     {
-        await _osaka.KeepBackupAsync();
+        await _osaka.KeepBackupAsync("--primary", "tokyo");
         await RunAsync("--", "sleep", "600");
         _nara.Begin("join", "p", "--", "sleep", "600");
         await HoldsAsync(() => _osaka.Group.PartFolders.Length > 0, "the backup has room for the part");

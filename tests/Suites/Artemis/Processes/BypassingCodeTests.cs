@@ -52,15 +52,16 @@ public sealed class BypassingCodeTests
     }
 
     [Fact]
-    public async Task A_plugin_without_start_files_is_named()
+    public async Task A_plugin_without_start_files_is_replicated()
     {
         await using Scripted script = new() { HasBackup = true };
         await script.StartAsync(Tools);
         await MoveAsync(script);
 
-        await script.AskAsync($"ctypes.CDLL('{Programs}/inline-bare.so')");
+        await script.AskAsync($"ctypes.CDLL('{Programs}/inline-bare.so').save(b'state/a')");
 
-        Assert.Contains("inline-bare.so'", Assert.Single(Problems(script)).Text);
+        Assert.Equal(["a"], await MoveAsync(script));
+        Assert.Empty(Problems(script));
     }
 
     [Fact]

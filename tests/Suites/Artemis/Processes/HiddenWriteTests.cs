@@ -118,6 +118,7 @@ public sealed class HiddenWriteTests
     }
 
     [Theory]
+    [Needs("root")]
     [InlineData("numbered_mapping()")]
     [InlineData("load(), inline_mapping()")]
     public async Task A_write_through_a_mapping_beside_a_watched_one_is_saved(string way)
@@ -130,6 +131,7 @@ public sealed class HiddenWriteTests
     }
 
     [Theory]
+    [Needs("root")]
     [InlineData(true, "", "logged", "beside_sole_writer(outside)")]
     [InlineData(false, "", "logged", "beside_sole_writer(outside)")]
     [InlineData(true, Map, "mapped", "mapped(), outside()")]

@@ -12,11 +12,14 @@ public sealed class LostInputTests
 
     /// <summary>It gives the launcher one end. A child keeps the other, and writes the file "send" to it.</summary>
     private const string Producer = """
+        def send(data):
+            if data != b"spliced": return os.write(theirs, data)
+            out, into = os.pipe(); os.write(into, data); os.splice(out, theirs, len(data))
         if not os.fork():
             os.close(ours); parent = os.getppid()
             while os.getppid() == parent:
                 if os.path.exists("send"):
-                    text = open("send").read(); os.write(theirs, text.rstrip(".").encode())
+                    text = open("send").read(); send(text.rstrip(".").encode())
                     if text.endswith("."): os.close(theirs)
                     os.remove("send")
                 time.sleep(0.01)
@@ -38,6 +41,42 @@ public sealed class LostInputTests
 
         Assert.Equal("b'data'", await read);
         await AssertRefusedAsync(script, named);
+    }
+
+    [Fact]
+    public async Task Input_that_came_by_splice_and_was_read_at_once_stops_a_restart()
+    {
+        await using Scripted script = await StartAsync(Pipe, 0, hasParent: false);
+
+        Task<string> read = script.AskAsync("open('reads', 'w').close() or os.read(0, 9)");
+        await Until.TrueAsync(() => File.Exists(script.PathOf("reads")), "the program reads");
+        await SendAsync(script, "spliced");
+
+        Assert.Equal("b'spliced'", await read);
+        await AssertRefusedAsync(script, "standard input");
+    }
+
+    [Fact]
+    public async Task A_FIFO_that_the_group_holds_for_writing_stops_a_restart_only_after_an_outside_write()
+    {
+        await using Scripted script = new();
+        await script.StartAsync("os.mkfifo('commands'); fifo = os.open('commands', os.O_RDWR)");
+        await script.AskAsync("os.write(fifo, b'own'), os.read(fifo, 9)");
+        for (int round = 0; round < 2; round++)
+        {
+            await script.Program.KillAsync();
+            await script.Program.RestartAsync();
+        }
+
+        await script.AskAsync("time.sleep(2)"); // the program's clock passes that of its write
+        await script.Program.TakeAsync();
+        await using (FileStream fifo = new(script.PathOf("commands"), FileMode.Open, FileAccess.Write, FileShare.Write))
+        {
+            await fifo.WriteAsync("data"u8.ToArray());
+        }
+
+        Assert.Equal("b'data'", await script.AskAsync("os.read(fifo, 9)"));
+        await AssertRefusedAsync(script, script.PathOf("commands"));
     }
 
     [Fact]
@@ -131,7 +170,7 @@ public sealed class LostInputTests
         await program.RestartAsync();
 
         Assert.Matches($"{named} has carried data.*--accept-loss", refusal);
-        Assert.Single(program.Log, line => line.Contains("has carried data", StringComparison.Ordinal));
+        Assert.Single(program.Log, line => line.StartsWith("Warning: A restart loses input", StringComparison.Ordinal));
         Assert.Equal("1", await script.AskAsync("1"));
     }
 }

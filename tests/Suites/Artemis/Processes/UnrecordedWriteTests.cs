@@ -27,13 +27,14 @@ public sealed class UnrecordedWriteTests
     }
 
     [Fact]
-    public async Task A_library_that_can_write_with_inline_system_calls_is_named_also_after_a_move()
+    public async Task A_library_whose_inline_system_calls_cannot_be_trapped_is_named_also_after_a_move()
     {
         await using Scripted script = new() { HasBackup = true };
         await script.StartAsync($"import sqlite3, ssl; ctypes.CDLL('{Library("reading")}')");
         Assert.Empty(Problems());
 
         await script.AskAsync($"ctypes.CDLL('{Library("optimized")}')");
+        Assert.Empty(Problems());
         await script.AskAsync($"ctypes.CDLL(None).dlmopen(ctypes.c_long(-1), b'{Library("reading")}', os.RTLD_NOW)");
         await script.Program.TakeAsync();
         await script.Program.KillAsync();

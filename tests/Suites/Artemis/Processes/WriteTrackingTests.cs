@@ -50,29 +50,35 @@ public sealed class WriteTrackingTests
 
     [Theory]
     [Trait("Category", "Integration")]
-    [InlineData("", "pwrite write append reopen fork")]
+    [InlineData("", "pwrite write append reopen fork threads stdio truncate processes")]
     [InlineData(View, "pwrite append")]
-    [InlineData(Map, "mapped evicted")]
     public Task Only_what_was_written_is_read(string more, string ways) =>
         ReadsLittleAsync(more, ways, hasParent: false);
 
+    /// <summary>Only root's server can rule out that another user has mapped the file too.</summary>
     [Theory]
     [Trait("Category", "Long")]
-    [InlineData("", "pwrite append")]
-    [InlineData(Map, "mapped")]
-    public Task The_same_holds_in_a_group(string more, string ways) => ReadsLittleAsync(more, ways, hasParent: true);
+    [Needs("root")]
+    [InlineData(false)]
+    [InlineData(true)]
+    public Task So_it_is_for_a_mapping(bool hasParent) => ReadsLittleAsync(Map, "mapped evicted", hasParent);
+
+    [Fact]
+    [Trait("Category", "Long")]
+    public Task The_same_holds_in_a_group() => ReadsLittleAsync("", "pwrite append", hasParent: true);
 
     /// <summary>A recorded write comes before and after each of these, so that the times of the file hide it.</summary>
     [Theory]
     [Trait("Category", "Long")]
+    [Needs("root")]
     [InlineData("", "pwrite", "stdio inline hole truncate copy moment child threads processes outside")]
     [InlineData(Map, "mapped", "pwrite inline truncate copy moment child again stdio outside")]
     public async Task A_write_that_no_hook_sees_is_saved_too(string more, string recorded, string ways)
     {
-        await using Scripted script = new();
-        await script.StartAsync(Setup + more);
         foreach (string way in ways.Split(' '))
         {
+            await using Scripted script = new(); // a process that has bypassed the log is not believed again
+            await script.StartAsync(Setup + more);
             await TrackedFile.WarmUpAsync(script, recorded);
             await script.AskAsync(way == "outside" ? $"{recorded}()" : $"{recorded}(), {way}(), {recorded}()");
             if (way == "outside")

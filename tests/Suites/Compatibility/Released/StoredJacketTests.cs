@@ -31,26 +31,27 @@ public sealed class StoredJacketTests
         OriginalProcessor.RequireAvx();
         using OriginalMachine machine = await OriginalMachine.UnpackAsync("checkpoint", ServerArchive.Seventh);
         GroupFolder group = new(machine.PathOf("groups"), Group);
-        string Status() => File.ReadAllText(Path.Combine(group.Root, "status.json"));
-        string stored = Status();
+        ServiceProcess refused = machine.Run(
+            [ThisBuild.Dotnet, "/var/tmp/programs/ccrctl.dll", "artemis", "restart", Group, "--dir", "groups"]);
+        await machine.AssertExitsAsync(1, refused);
+        Assert.Contains("may have carried data", machine.OutputOf(refused), StringComparison.Ordinal);
 
         // The PID namespace ends the program with the test. No new pipe may stand in for the stored input.
         ServiceProcess restart = machine.Run(
         [
             "unshare", "--pid", "--kill-child", "--mount-proc", "sh", "-c", "\"$@\" </dev/null; exit $?", "sh",
             ThisBuild.Dotnet, "/var/tmp/programs/ccrctl.dll", "artemis", "restart", Group, "--dir", "groups",
-            "--every", "200ms",
+            "--every", "200ms", "--accept-loss",
         ]);
 
         // A further checkpoint needs the stored jacket's listing of mappings.
         await WaitAsync(() => GroupReport.Read(group).Checkpoints
             .Any(one => one is { Number: > 1, Status: CheckpointStatus.Committed }));
-        await WaitAsync(() => Status() != stored && Status().Contains("inherited a pipe", StringComparison.Ordinal));
         await File.WriteAllTextAsync(machine.PathOf("go"), "");
         await machine.AssertExitsAsync(0, restart);
 
         string[] lines = machine.OutputOf(restart).Split('\n');
-        Assert.Contains(lines, line => line.Contains("standard input was a pipe", StringComparison.Ordinal));
+        Assert.Contains(lines, line => line.Contains("standard input may have carried", StringComparison.Ordinal));
         Assert.DoesNotContain(lines, line => line.Contains("FIFO", StringComparison.Ordinal));
         JsonNode seen = JsonNode.Parse(Assert.Single(lines, line => line.StartsWith('{')))!;
         Assert.Equal(SilentThenHangUp, seen["fifo"]!.ToJsonString());

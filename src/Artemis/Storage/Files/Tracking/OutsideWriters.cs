@@ -1,4 +1,5 @@
 using System.Globalization;
+using Microsoft.Win32.SafeHandles;
 
 namespace Ccr.Artemis;
 
@@ -10,11 +11,29 @@ internal sealed class OutsideWriters(FileKey file)
 {
     private const int AccessMode = 3, ReadWrite = 2;
 
+    /// <summary>Many systems give each user a group of the same name, and a umask that lets it write.</summary>
+    private static readonly Lazy<uint?> s_privateGroup = new(
+        () => Accounts.NameOfGroup((int)Libc.getegid()) == Accounts.NameOfUser((int)Libc.geteuid())
+            ? Libc.getegid()
+            : null);
+
     private Task<string?>? _search;
     private bool _isOutdated;
 
     /// <summary>True once a search has found none, until the next unexplained open.</summary>
     internal bool AreRuledOut => !_isOutdated && _search is { IsCompletedSuccessfully: true, Result: null };
+
+    /// <summary>An ordinary user's search finds only that user's processes.</summary>
+    internal static bool SeeEveryUser => Environment.IsPrivilegedProcess;
+
+    /// <summary>Whether the search finds every user who may write to a file, apart from root.</summary>
+    internal static bool SeeWritersOf(FileState state, SafeFileHandle handle)
+    {
+        UnixFileMode rights = (UnixFileMode)state.Rights;
+        return SeeEveryUser || (!rights.HasFlag(UnixFileMode.OtherWrite) && (!rights.HasFlag(UnixFileMode.GroupWrite)
+            || (state.Owner.Group == s_privateGroup.Value
+                && Libc.fgetxattr(handle, "system.posix_acl_access", 0, 0) < 0)));
+    }
 
     internal void NoteOpen() => _isOutdated = true;
 

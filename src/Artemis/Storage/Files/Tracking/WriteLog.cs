@@ -90,7 +90,7 @@ internal sealed class WriteLog(SafeFileHandle state) : IDisposable
     [StructLayout(LayoutKind.Sequential, Size = 288)]
     internal readonly record struct Entry(
         FileKey Key, long WrittenNs, long ChangedNs, uint WritesLeft, uint IsIncomplete, uint Writers = 0,
-        uint MappingsWatched = 0, uint MappingsReported = 0, uint SoleWriter = 0, uint WritingProcesses = 0,
+        uint MappingsWatched = 0, uint MappingsReported = 0, uint Unused = 0, uint WritingProcesses = 0,
         uint MayBeMapped = 0, uint Openers = 0);
 
     [StructLayout(LayoutKind.Sequential)]

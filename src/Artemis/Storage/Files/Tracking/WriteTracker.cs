@@ -36,7 +36,7 @@ internal sealed class WriteTracker(GroupFolder folder) : IDisposable
     {
         if (_files.TryGetValue(state.Key, out Tracked? file))
         {
-            return file.ChangesSince(before.Version, state);
+            return file.ChangesSince(before.Version, state, OutsideWriters.SeeWritersOf(state, handle));
         }
 
         string name = $"/proc/self/fd/{handle.DangerousGetHandle()}";
@@ -63,8 +63,8 @@ internal sealed class WriteTracker(GroupFolder folder) : IDisposable
         List<WriteLog.Entry> entries = [];
         foreach (Tracked file in _files.Values.ToArray())
         {
-            if (tracked.GetValueOrDefault(file.Key) is { State: { } state } now && file.IdlePauses < IdlePausesMax
-                && log is { TracksFiles: true })
+            if (tracked.GetValueOrDefault(file.Key) is { State: { } state } now && log is { TracksFiles: true }
+                && (file.IdlePauses < IdlePausesMax || _files.Count < WriteLog.FilesMax))
             {
                 entries.Add(file.Restart(now.Version, state, _pid));
             }
@@ -133,13 +133,13 @@ internal sealed class WriteTracker(GroupFolder folder) : IDisposable
         }
 
         /// <summary>After null, the caller reads the whole file.</summary>
-        internal List<(long Start, long End)>? ChangesSince(FileVersion before, FileState now)
+        internal List<(long Start, long End)>? ChangesSince(FileVersion before, FileState now, bool seesWriters)
         {
-            bool isKnown = _isPrivate && _since is { } since && now.Size >= since.Size
+            bool isKnown = _isPrivate && seesWriters && _since is { } since && now.Size >= since.Size
                 && (before.CapturedAtNs, before.ChangedNs) == (since.CapturedAtNs, since.ChangedNs)
                 && before.Size == since.Size && _entry is { IsIncomplete: 0, Writers: 0, MayBeMapped: 0 } entry
                 && _writers == entry.WritingProcesses && HasAllMappings(entry) && ExplainsTimes(entry, now);
-            _isPrivate = _outsiders.AreRuledOut;
+            _isPrivate = seesWriters && _outsiders.AreRuledOut;
             return isKnown ? _ranges : null;
         }
 
@@ -169,9 +169,13 @@ internal sealed class WriteTracker(GroupFolder folder) : IDisposable
 
         private bool HasAllMappings(WriteLog.Entry entry) => _mappings == 0 || entry.MappingsReported == _mappings;
 
-        /// <summary>A write through a watched mapping changes the file's times, and leaves no mark.</summary>
+        /// <summary>
+        /// A write through a watched mapping changes the file's times, and leaves no mark. It would always hide one
+        /// through the mapping of a process that the search cannot see.
+        /// </summary>
         private bool ExplainsTimes(WriteLog.Entry entry, FileState now) =>
             HasMark(now)
-            || (_mappings > 0 && _writers == 0 && (_ranges.Count > 0 || now.ChangedNs == entry.ChangedNs));
+            || (_mappings > 0 && _writers == 0
+                && (now.ChangedNs == entry.ChangedNs || (_ranges.Count > 0 && OutsideWriters.SeeEveryUser)));
     }
 }

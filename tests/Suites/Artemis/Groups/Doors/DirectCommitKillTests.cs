@@ -119,7 +119,9 @@ public sealed class DirectCommitKillTests(ITestOutputHelper output)
             {
                 _serving[machine] = Cluster.RoleOf(machine) is PairingRole.Primary or PairingRole.Alone
                     ? machine.ArtemisAsync("restart")
-                    : machine.ArtemisAsync("backup", "--listen", $"{machine.Address}:7403", "--take-over", "2s");
+                    : machine.ArtemisAsync(
+                        "backup", "--primary", _serving.Keys.Single(other => other != machine).Name, "--listen",
+                        $"{machine.Address}:7403", "--take-over", "2s");
             }
 
             if (Cluster.RoleOf(cluster.Primary) == PairingRole.Backup)

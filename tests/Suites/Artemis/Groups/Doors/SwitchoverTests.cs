@@ -29,7 +29,7 @@ public sealed class SwitchoverTests
             await Task.WhenAll(cluster.StartNodeAsync(tokyo), cluster.StartNodeAsync(osaka));
             _ = osaka.ArtemisAsync(
                 "backup", "--listen", $"{osaka.Address}:7403", "--take-over", "10min", "--fence", "touch fenced",
-                "--on-take-over", "touch promoted");
+                "--on-take-over", "touch promoted", "--primary", "tokyo");
             Task<int> running = tokyo.ArtemisAsync("run", "--backup", "osaka", "--every", "1s", "--", "sleep", "600");
 
             await SwitchOverAsync(cluster, running);

@@ -5,6 +5,8 @@ namespace Ccr.Artemis.Groups.Support;
 /// <summary>A node that runs transactions over files.</summary>
 internal sealed partial class Machine
 {
+    internal string Data => Node.Root;
+
     /// <summary>Starts the node's file server.</summary>
     internal void ServeFiles() => _services.Add(
         ServiceProcess.Start([.. CommandOf("files"), "--node", Name, "--data", Node.Root], null, In("files.txt")));
