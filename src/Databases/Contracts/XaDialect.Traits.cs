@@ -173,6 +173,10 @@ public abstract partial class XaDialect
     /// </summary>
     internal virtual Task AwaitStandbysAsync(DbConnection connection, CancellationToken cancel) => Task.CompletedTask;
 
+    /// <summary>A scan whose statement the session may keep prepared.</summary>
+    internal virtual Task<IReadOnlyList<PreparedBranch>> ScanAsync(
+        DbConnection connection, bool prepares, CancellationToken cancel) => ScanAsync(connection, cancel);
+
     /// <summary>Null unless Ccr can wait for standbys that the server does not wait for.</summary>
     internal virtual StandbySql? StandbysOf(TimeProvider time) => null;
 

@@ -117,8 +117,7 @@ internal sealed partial class CoordinatorSigns(SnapshotSetup setup)
             await database.MayHaveMarksAsync(cancel).ConfigureAwait(false) ? sql.Marks : null,
         ];
         return string.Join("; ", queries.OfType<string>()) is [_, ..] text
-            ? await database.AskAsync(connection => Sql.RowsAsync(connection, text, TextsOf, default), cancel)
-                .ConfigureAwait(false)
+            ? await database.RepeatedRowsAsync(text, TextsOf, cancel).ConfigureAwait(false)
             : [];
 
         static string[] TextsOf(DbDataReader row) => [.. Enumerable.Range(0, row.FieldCount).Select(row.Text)];

@@ -25,6 +25,9 @@ internal sealed class PausedDatabase(DatabaseDefinition definition, SnapshotSetu
     private Task<string?>? _export;
     private bool _isDirect;
 
+    /// <summary>True from the second attempt of a session on. A single attempt would gain nothing from it.</summary>
+    private bool _prepares;
+
     public DatabaseDefinition Definition => definition;
 
     public string Name => definition.Name;
@@ -66,12 +69,17 @@ internal sealed class PausedDatabase(DatabaseDefinition definition, SnapshotSetu
             _user = (await RowsAsync(true, Statements.User, row => row.Text(0), cancel).ConfigureAwait(false))[0];
             _isDirect = await AskAsync(c => Statements.IsDirectAsync(c, default), cancel).ConfigureAwait(false);
         }
+        else if (!_prepares && _isDirect && Statements.GainsFromPreparing)
+        {
+            _prepares = true;
+            await ScanAsync(cancel).ConfigureAwait(false); // its first use would be during the pause
+        }
 
         _export = null;
         _wanted = decides ? [Statements.Decisions, Store.Log, Store.Slots] : [];
         _wanted = holdsOutbox ? [_kind.Messages!.Outbox, .. _wanted] : _wanted;
-        await ExecuteAsync(_queries, Statements.BeginQueries, cancel).ConfigureAwait(false);
-        _tables = await AskAsync(c => Statements.ExistingAsync(c, _wanted), cancel).ConfigureAwait(false);
+        _tables = await AskAsync(c => Statements.BeginQueriesAsync(c, _wanted, _prepares), cancel)
+            .ConfigureAwait(false);
         if (Locked.Length > 0)
         {
             _locks ??= await ConnectAsync(cancel).ConfigureAwait(false);
@@ -112,12 +120,19 @@ internal sealed class PausedDatabase(DatabaseDefinition definition, SnapshotSetu
     public Task<T> AskAsync<T>(Func<DbConnection, Task<T>> query, CancellationToken cancel) =>
         RunAsync(_queries!, query, cancel);
 
-    /// <summary>Fails if one of Ccr's tables was created during the pause, because that table was not locked.</summary>
+    /// <summary>The same for statements that every attempt repeats.</summary>
+    public Task<List<T>> RepeatedRowsAsync<T>(string text, Func<DbDataReader, T> read, CancellationToken cancel) =>
+        AskAsync(c => Sql.RowsAsync(c, text, _prepares, read, default), cancel);
+
+    /// <summary>
+    /// Fails if one of Ccr's tables was created during the pause, because that table was not locked. Call it after the
+    /// snapshots of all databases were taken.
+    /// </summary>
     public async Task RequireSameTablesAsync(CancellationToken cancel)
     {
         string[] missing = [.. _wanted.Except(_tables)];
         if (missing.Length > 0
-            && await AskAsync(c => Statements.ExistingAsync(c, missing), cancel).ConfigureAwait(false)
+            && await AskAsync(c => Statements.ExistingAsync(c, missing, _prepares), cancel).ConfigureAwait(false)
                 is [var made, ..])
         {
             throw SnapshotRequest.NotNow($"The table {made} was just created in {Name}.");
@@ -136,7 +151,10 @@ internal sealed class PausedDatabase(DatabaseDefinition definition, SnapshotSetu
         DoAsync(_queries!, connection => step(connection, _paused), cancel);
 
     public async Task<PreparedBranch[]> ScanAsync(CancellationToken cancel) =>
-        [.. (await AskAsync(c => _kind.Dialect.ScanAsync(c), cancel).ConfigureAwait(false)).Where(one => one.IsHere)];
+    [
+        .. (await AskAsync(c => _kind.Dialect.ScanAsync(c, _prepares, default), cancel).ConfigureAwait(false))
+            .Where(one => one.IsHere),
+    ];
 
     /// <summary>
     /// Returns the transactions among <paramref name="actions"/> that this database has decided to commit.
@@ -152,8 +170,9 @@ internal sealed class PausedDatabase(DatabaseDefinition definition, SnapshotSetu
         ? Task.FromResult(HasDecisions)
         : AskAsync(Statements.MayReadDecisionsAsync, cancel);
 
-    public Task<List<SlotRow>> SlotsAsync(CancellationToken cancel) =>
-        RowsAsync(HasLog, $"SELECT {SlotRow.Columns}, 0, {SlotRow.Details} FROM {Store.Slots}", SlotRow.Read, cancel);
+    public Task<List<SlotRow>> SlotsAsync(CancellationToken cancel) => HasLog
+        ? RepeatedRowsAsync($"SELECT {SlotRow.Columns}, 0, {SlotRow.Details} FROM {Store.Slots}", SlotRow.Read, cancel)
+        : Task.FromResult<List<SlotRow>>([]);
 
     public Task<List<(long Position, byte[] Batch)>> BatchesAsync(SlotRow slot, CancellationToken cancel) => RowsAsync(
         slot.FirstPosition > 0, Store.BatchesOf(slot), row => (row.Number(0), (byte[])row.GetValue(1)), cancel);

@@ -148,13 +148,17 @@ internal sealed partial class SnapshotBarrier(SnapshotSetup setup)
         await ((Task)taking).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         using Deadline afterPause = new(2 * PauseMax, setup.Time, CancellationToken.None);
         Task unlocking = Task.WhenAll(all.Select(one => one.UnlockAsync(afterPause.Token)));
+        Task sameTables = taking.IsCompletedSuccessfully
+            ? Task.WhenAll(all.Select(one => one.RequireSameTablesAsync(afterPause.Token)))
+            : Task.CompletedTask;
         await unlocking.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         TimeSpan pause = setup.Time.GetElapsedTime(began);
+        await sameTables.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         try
         {
             FrozenLogs logs = await taking.ConfigureAwait(false);
             await unlocking.ConfigureAwait(false);
-            await Task.WhenAll(all.Select(one => one.RequireSameTablesAsync(afterPause.Token))).ConfigureAwait(false);
+            await sameTables.ConfigureAwait(false);
             await RejectUncontrolledAsync(requests, ReadBy(requests), logs, afterPause.Token).ConfigureAwait(false);
             await Task.WhenAll(
                     Watched(requests).Select(one => one.WatchAsync(one.Watch.AfterPauseAsync, afterPause.Token)))

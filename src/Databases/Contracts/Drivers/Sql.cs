@@ -106,14 +106,27 @@ internal static class Sql
     }
 
     /// <summary>Returns the rows of all statements.</summary>
-    internal static async Task<List<T>> RowsAsync<T>(
+    internal static Task<List<T>> RowsAsync<T>(
         DbConnection connection, string text, Func<DbDataReader, T> read, CancellationToken cancel,
+        params Parameter[] parameters) => RowsAsync(connection, text, prepares: false, read, cancel, parameters);
+
+    /// <summary>
+    /// The same. With <paramref name="prepares"/> the session keeps the plans, which costs one round trip at first. Use
+    /// that only for a fixed text, and never behind a pooler.
+    /// </summary>
+    internal static async Task<List<T>> RowsAsync<T>(
+        DbConnection connection, string text, bool prepares, Func<DbDataReader, T> read, CancellationToken cancel,
         params Parameter[] parameters)
     {
         List<T> rows = [];
         using DriverSpans.Scope untraced = DriverSpans.BeginNoTrace();
         using DbCommand command = CommandOf(connection, text, parameters);
         using DriverCancellation driver = new(cancel);
+        if (prepares)
+        {
+            await command.PrepareAsync(driver.Token).ConfigureAwait(false);
+        }
+
         DbDataReader reader = await DriverSpans
             .StartOwn(command, driver.Token, static (own, stop) => own.ExecuteReaderAsync(stop)).ConfigureAwait(false);
         await using ConfiguredAsyncDisposable closing = reader.ConfigureAwait(false);

@@ -26,8 +26,8 @@ internal abstract class SnapshotSql
     /// <summary>Returns the user as a GRANT names it.</summary>
     public abstract string User { get; }
 
-    /// <summary>Keeps a pooler's session for the queries of a pause. Each of them sees the latest commits.</summary>
-    public abstract string BeginQueries { get; }
+    /// <summary>True if planning the queries of an attempt takes longer than running them.</summary>
+    public virtual bool GainsFromPreparing => false;
 
     /// <summary>
     /// The statement that lets commits continue. It fails if the server has already released the locks.
@@ -106,7 +106,13 @@ internal abstract class SnapshotSql
     public virtual Task<bool> IsDirectAsync(DbConnection connection, CancellationToken cancel) => Task.FromResult(true);
 
     /// <summary>Returns the tables among <paramref name="tables"/> that exist, in the given order.</summary>
-    public abstract Task<string[]> ExistingAsync(DbConnection connection, string[] tables);
+    public abstract Task<string[]> ExistingAsync(DbConnection connection, string[] tables, bool prepares = false);
+
+    /// <summary>
+    /// Keeps a pooler's session for the queries of a pause. Each of them sees the latest commits. The result is that of
+    /// <see cref="ExistingAsync"/>.
+    /// </summary>
+    public abstract Task<string[]> BeginQueriesAsync(DbConnection connection, string[] tables, bool prepares);
 
     /// <summary>Waits until no other process pauses the commits of this database. It delays no writer.</summary>
     public abstract Task EnterQueueAsync(DbConnection connection, string[] tables);

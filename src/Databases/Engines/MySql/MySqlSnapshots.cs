@@ -27,8 +27,6 @@ internal sealed class MySqlSnapshots : SnapshotSql
     public override string User => "SELECT CONCAT(QUOTE(SUBSTRING_INDEX(CURRENT_USER, '@', 1)), '@', "
         + "QUOTE(SUBSTRING_INDEX(CURRENT_USER, '@', -1)))";
 
-    public override string BeginQueries => "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED";
-
     public override string Unlock => $"UNLOCK TABLES; SET SESSION wait_timeout = {IdleSeconds}";
 
     public override string LeaveQueue => $"DO RELEASE_LOCK({Queue})";
@@ -65,7 +63,14 @@ internal sealed class MySqlSnapshots : SnapshotSql
     public override bool IsOfRewrittenTable(DbException error) => DriverTraits.NumberOf(error) == TableChanged;
 
     /// <summary>Queries each table, because the information schema hides a table that the user may not read.</summary>
-    public override async Task<string[]> ExistingAsync(DbConnection connection, string[] tables)
+    public override async Task<string[]> BeginQueriesAsync(DbConnection connection, string[] tables, bool prepares)
+    {
+        await Sql.ExecuteAsync(connection, "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED", default)
+            .ConfigureAwait(false);
+        return await ExistingAsync(connection, tables).ConfigureAwait(false);
+    }
+
+    public override async Task<string[]> ExistingAsync(DbConnection connection, string[] tables, bool prepares = false)
     {
         List<string> found = [];
         foreach (string table in tables)

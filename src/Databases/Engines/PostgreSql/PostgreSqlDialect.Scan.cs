@@ -62,12 +62,13 @@ public sealed partial class PostgreSqlDialect
 
     /// <inheritdoc/>
     /// <remarks>Throws where the server is a standby, which shows nothing of what is prepared.</remarks>
-    public override async Task<IReadOnlyList<PreparedBranch>> ScanAsync(
-        DbConnection connection, CancellationToken cancel = default)
-    {
-        List<PreparedBranch?> rows = await Sql.RowsAsync(connection, ScanQuery, Read, cancel).ConfigureAwait(false);
-        return rows.OfType<PreparedBranch>().ToList();
-    }
+    public override Task<IReadOnlyList<PreparedBranch>> ScanAsync(
+        DbConnection connection, CancellationToken cancel = default) => ScanAsync(connection, prepares: false, cancel);
+
+    internal override async Task<IReadOnlyList<PreparedBranch>> ScanAsync(
+        DbConnection connection, bool prepares, CancellationToken cancel) =>
+        (await Sql.RowsAsync(connection, ScanQuery, prepares, Read, cancel).ConfigureAwait(false))
+            .OfType<PreparedBranch>().ToList();
 
     /// <inheritdoc/>
     public override async Task<IReadOnlyList<OrphanDetails>> OrphansAsync(

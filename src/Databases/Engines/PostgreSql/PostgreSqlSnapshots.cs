@@ -17,7 +17,7 @@ internal sealed class PostgreSqlSnapshots : SnapshotSql
 
     public override string User => "SELECT pg_catalog.quote_ident(current_user)";
 
-    public override string BeginQueries => $"BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; {Idle(IdleSeconds)}";
+    public override bool GainsFromPreparing => true;
 
     /// <summary>The rollback to the savepoint also restores the timeouts, and works after a failed LOCK.</summary>
     public override string Unlock => "ROLLBACK TO SAVEPOINT unlocked";
@@ -26,11 +26,15 @@ internal sealed class PostgreSqlSnapshots : SnapshotSql
 
     public override string Export => "SELECT pg_catalog.pg_export_snapshot()";
 
-    /// <summary>A transaction caches its first reading of pg_stat_activity, so the query clears that cache.</summary>
+    /// <summary>
+    /// A transaction caches its first reading of the sessions, so the query clears that cache. The function takes less
+    /// time to plan than its view.
+    /// </summary>
     public override string NamedSessions => """
         SELECT pg_catalog.pg_stat_clear_snapshot()::text;
-        SELECT 'session', application_name, state, concat(pid, ' ', state_change) FROM pg_catalog.pg_stat_activity
-        WHERE datname = current_database() AND application_name LIKE 'ccr%'
+        SELECT 'session', application_name, state, concat(pid, ' ', state_change)
+        FROM pg_catalog.pg_stat_get_activity(NULL) WHERE application_name LIKE 'ccr%'
+            AND datid = (SELECT oid FROM pg_catalog.pg_database WHERE datname = current_database())
         """;
 
     public override async Task<bool> MayReadDecisionsAsync(DbConnection connection) =>
@@ -66,8 +70,13 @@ internal sealed class PostgreSqlSnapshots : SnapshotSql
     public override Task<bool> IsDirectAsync(DbConnection connection, CancellationToken cancel) =>
         PostgreSqlDialect.Instance.KeepsStatementsAsync(connection, cancel).AsTask();
 
-    public override async Task<string[]> ExistingAsync(DbConnection connection, string[] tables) =>
-        [.. tables.Intersect(await Sql.RowsAsync(connection, Tables, r => r.Text(0), default).ConfigureAwait(false))];
+    public override Task<string[]> ExistingAsync(DbConnection connection, string[] tables, bool prepares = false) =>
+        AmongAsync(connection, Tables, tables, prepares);
+
+    public override Task<string[]> BeginQueriesAsync(DbConnection connection, string[] tables, bool prepares) =>
+        AmongAsync(
+            connection, $"BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; {Idle(IdleSeconds)}; {Tables}", tables,
+            prepares);
 
     /// <summary>This lock mode conflicts with itself and with vacuum, but not with writes.</summary>
     public override Task EnterQueueAsync(DbConnection connection, string[] tables) => Sql.ExecuteAsync(
@@ -91,6 +100,13 @@ internal sealed class PostgreSqlSnapshots : SnapshotSql
         int.TryParse(string.Concat(connection.ServerVersion.TakeWhile(char.IsAsciiDigit)), out int major) ? major : 0;
 
     protected override string IsYoungerThan(int seconds) => $"at > clock_timestamp() - interval '{seconds} s'";
+
+    private static async Task<string[]> AmongAsync(
+        DbConnection connection, string query, string[] tables, bool prepares) =>
+    [
+        .. tables.Intersect(
+            await Sql.RowsAsync(connection, query, prepares, row => row.Text(0), default).ConfigureAwait(false)),
+    ];
 
     private static string Idle(int seconds) => $"SET LOCAL idle_in_transaction_session_timeout = '{seconds}s'";
 }
