@@ -45,7 +45,7 @@ struct kernel_timespec {
 
 static inline uint64_t clock_ns(int clock)
 {
-    struct kernel_timespec now;
+    struct kernel_timespec now = {0};
     RAW(SYS_clock_gettime, clock, &now);
     return (uint64_t)now.seconds * 1000000000ull + (uint64_t)now.nanoseconds;
 }
