@@ -89,6 +89,7 @@ internal static class Registry
         new GroupBenchmark(),
         new RateBenchmark(),
         new ServiceBenchmark(),
+        new DataSizeBenchmark(),
         .. GrowthLoads.All.Select(load => new GrowthBenchmark(load, isLarge)),
     ];
 

@@ -50,7 +50,7 @@ internal sealed class DataBenchmark : IBenchmark
         PairedFigure rate = new("Redis with its append-only file, 50 clients, writes", "1/s", Release);
         string[] redis = ["redis-server", "--port", "8080", "--appendonly", "yes", "--protected-mode", "no"];
         await CompareAsync(rate, redis, redis, released, WritesAsync);
-        report.Add(rate.AtLeast(0.9)); // Redis has threads, so both sides read its file whole
+        report.Add(rate.AtLeast(0.9));
 
         async Task CompareAsync(
             PairedFigure figure, string[] command, string[] baseline, string? programs,

@@ -31,6 +31,10 @@ internal sealed class JacketedProgram : IDisposable
         Start(directory, group,
             ["run", "--group", group, "--dir", directory, "--every", $"{everyMs}ms", "--", .. words]);
 
+    /// <summary>Runs it with more options, such as a door.</summary>
+    internal static JacketedProgram RunWith(string directory, string group, string[] how, params string[] words) =>
+        Start(directory, group, ["run", "--group", group, "--dir", directory, .. how, "--", .. words]);
+
     /// <summary>Runs it for the manager of a node.</summary>
     /// <param name="directory">The folder of groups.</param>
     /// <param name="group">Its group.</param>
@@ -117,6 +121,11 @@ internal sealed class JacketedProgram : IDisposable
             throw new InvalidOperationException($"No checkpoint: {outcome.Refusal!.Text}");
         }
     }
+
+    /// <summary>Waits until its trial restore has passed, which would disturb a measurement.</summary>
+    internal Task ProtectedAsync(CancellationToken cancellation) => Until.TrueAsync(
+        () => GroupStatus.Read(Folder, DateTimeOffset.UtcNow).IsProtected || cancellation.IsCancellationRequested,
+        $"{Folder.Name} is protected", limitMs: 120_000);
 
     internal CheckpointReport LastCommitted() =>
         GroupReport.Read(Folder).Checkpoints.Last(c => c.Status == CheckpointStatus.Committed);
