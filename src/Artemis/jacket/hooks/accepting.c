@@ -5,16 +5,28 @@
 #include "outside.h"
 #include "passing.h"
 #include "syscalls.h"
+#include "tcp_buffers.h"
+
+static void note_hook(int listener)
+{
+    struct stat file;
+    if (RAW(SYS_fstat, listener, &file) == 0)
+        COMMON->accepts_by_hook[file.st_ino % SOCKETS_KNOWN] = 1;
+}
+
+void listening(int fd)
+{
+    if (COMMON->has_own_network && socket_get(fd, SOL_SOCKET, SO_DOMAIN) == AF_UNIX)
+        note_hook(fd);
+}
 
 int accepted(int fd, int listener, struct sockaddr *address, socklen_t *octets, socklen_t room, int flags)
 {
     struct ucred peer;
-    struct stat file;
     if (fd < 0 || !jacket_is_on() ||
         RAW(SYS_getsockopt, fd, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){sizeof peer}) < 0 || peer.uid == -1u)
         return fd; /* only a UNIX socket has a user at its other end */
-    if (RAW(SYS_fstat, listener, &file) == 0)
-        COMMON->accepts_by_hook[file.st_ino % SOCKETS_KNOWN] = 1;
+    note_hook(listener);
     if (!peer.pid)
         outside_accepted(fd);
     long inner = peer.pid == 1 ? passed_descriptor(fd) : -1;

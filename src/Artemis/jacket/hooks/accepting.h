@@ -7,4 +7,10 @@
 /* What the program is to get. The other arguments are those of accept4; room is what *octets was before it. */
 int accepted(int fd, int listener, struct sockaddr *address, socklen_t *octets, socklen_t room, int flags);
 
+/*
+ * Behind a door, a server that waits for a checkpoint before its first accept would wait for ever. So there, who
+ * listens through the jacket is expected to accept through it.
+ */
+void listening(int fd);
+
 #endif

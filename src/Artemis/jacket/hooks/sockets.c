@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include "real.h"
 #include "shared_with_traps.h"
+#include "accepting.h"
 #include "ccr_guard.h"
 #include "socket_notes.h"
 #include "syscalls.h"
@@ -24,8 +25,10 @@ HOOK int shutdown(int fd, int how)
 
 HOOK int listen(int fd, int backlog)
 {
-    if (jacket_is_on()) /* before any client can connect */
+    if (jacket_is_on()) { /* before any client can connect */
         ccr_guard_listening(fd);
+        listening(fd);
+    }
     int result = real()->listen(fd, backlog);
     if (jacket_is_on()) /* an unbound socket has a port only now */
         ccr_guard_listening(fd);

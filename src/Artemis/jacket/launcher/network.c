@@ -51,12 +51,12 @@ static int make_all_local(int family, int loopback)
 }
 
 /* Where /proc/sys may not be written to, each of these is done without. */
-static void set(const char *name, char value)
+static void set(const char *name, const char *value)
 {
     int file = open(join("/proc/sys/net/", name, ""), O_WRONLY | O_CLOEXEC);
     if (file < 0)
         return;
-    if (write(file, &value, 1) != 1)
+    if (write(file, value, strlen(value)) < 0)
         warn("net/%s cannot be set in the group's network: %s.", name, strerror(errno));
     close(file);
 }
@@ -68,9 +68,13 @@ void set_up_network(const struct options *options)
         fail(EXIT_KERNEL, "the group's network gets no route: %s.", strerror(error));
     probe_loopback();
     make_all_local(AF_INET6, loopback); /* a kernel may have none */
-    set("ipv6/ip_nonlocal_bind", '1');
-    set("ipv4/tcp_syncookies", '0'); /* a connection that waits for its turn can be seen */
-    set("ipv4/ip_unprivileged_port_start", '0');
+    set("ipv6/ip_nonlocal_bind", "1");
+    set("ipv4/tcp_syncookies", "0"); /* a connection that waits for its turn can be seen */
+    set("ipv4/ip_unprivileged_port_start", "0");
+    if (!options->part_host) { /* each checkpoint copies what these buffers hold, and the loopback needs no more */
+        set("ipv4/tcp_rmem", "4096 131072 524288");
+        set("ipv4/tcp_wmem", "4096 16384 524288");
+    }
     if (!ends_can_be_seen())
         fail(EXIT_KERNEL, "this kernel does not tell of TCP sockets, which a door needs: sudo modprobe tcp_diag");
     if (close(open(beside_socket(options, COMMON_FOLDER OWN_NETWORK_FILE), O_WRONLY | O_CREAT | O_CLOEXEC, 0600)) != 0)

@@ -5,6 +5,7 @@
  */
 #define _GNU_SOURCE
 #include "restore.h"
+#include <fcntl.h>
 #include <signal.h>
 #include "arena.h"
 #include "common.h"
@@ -14,6 +15,7 @@
 #include "maps.h"
 #include "plan.h"
 #include "preload.h"
+#include "removed_folders.h"
 #include "restore_captures.h"
 #include "restore_numbers.h"
 #include "restore_steps.h"
@@ -80,6 +82,15 @@ static void watch_again(void)
     tracking_begin_again();
 }
 
+static void enter_cwd(const struct process_state *state)
+{
+    const char *path = plan_string(state->cwd);
+    long removed = state->cwd_removed ? open_removed(path, state->cwd_removed, O_PATH) : -1;
+    if ((state->cwd_removed ? RAW(SYS_fchdir, removed) : RAW(SYS_chdir, path)) < 0)
+        end_restart("the program's directory is not there any more", 0);
+    RAW(SYS_close, removed);
+}
+
 static void rebuild(void)
 {
     const struct process_state *state = PLAN_AT(SECTION_PROCESS, struct process_state);
@@ -95,8 +106,7 @@ static void rebuild(void)
     restore_load_pages(state);
     jacket_environment_moved(ARENA->socket_path, ARENA->library);
     restore_protect_memory(state);
-    if (RAW(SYS_chdir, plan_string(state->cwd)) < 0)
-        end_restart("the program's directory is not there any more", 0);
+    enter_cwd(state);
     if (state->in_group) {
         common_meet(STAGE_LOADED);
         restore_numbers();

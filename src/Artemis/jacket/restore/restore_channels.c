@@ -14,7 +14,6 @@
 #include "endpoints.h"
 #include "names.h"
 #include "plan.h"
-#include "process.h"
 #include "restore_epoll.h"
 #include "restore_numbers.h"
 #include "syscalls.h"
@@ -81,7 +80,7 @@ static void make_free(const char *name, const struct descriptor *descriptor)
 static void bind_to_name(long fd, const struct descriptor *descriptor)
 {
     const char *name = ((const struct sockaddr_un *)descriptor->address)->sun_path;
-    const char *here = plan_string(PLAN_AT(SECTION_PROCESS, struct process_state)->cwd);
+    long here = RAW(SYS_openat, AT_FDCWD, ".", O_PATH | O_CLOEXEC, 0);
     if (descriptor->folder && RAW(SYS_chdir, plan_string(descriptor->folder)) < 0)
         end_restart_file(plan_string(descriptor->folder), ", where the program has bound a socket, is not there", 0);
     make_free(name, descriptor);
@@ -95,7 +94,8 @@ static void bind_to_name(long fd, const struct descriptor *descriptor)
     }
     if (descriptor->folder)
         bound_from_here((int)fd);
-    RAW(SYS_chdir, here);
+    RAW(SYS_fchdir, here);
+    RAW(SYS_close, here);
 }
 
 /* Without SO_REUSEADDR the connections of the killed program hold its port for a while. */

@@ -16,6 +16,7 @@
 #include "plan.h"
 #include "posix_timers.h"
 #include "presence.h"
+#include "removed_folders.h"
 #include "restore_captures.h"
 #include "restore_channels.h"
 #include "restore_epoll.h"
@@ -125,6 +126,8 @@ static long make(const struct descriptor *descriptor, const long *given)
         if (file == -EACCES && descriptor->inherited >= 0)
             return take_given(descriptor->inherited, given);
         return file == -EACCES && descriptor->fd < 3 ? take_given((int)descriptor->fd, given) : file;
+    case DESCRIPTOR_REMOVED_FOLDER:
+        return open_removed(plan_string(descriptor->path), (uint32_t)descriptor->values[0], descriptor->flags);
     case DESCRIPTOR_INHERITED:
         return take_given(descriptor->inherited, given);
     case DESCRIPTOR_EVENTFD:
@@ -248,6 +251,7 @@ void restore_descriptors(void)
     if (ARENA->in_group) /* before the members, which take their own over */
         restore_locks();
     socket_options_restore();
+    restore_waiting_clients();
     restore_datagrams();
 }
 

@@ -13,10 +13,7 @@
 #include "restore_epoll.h"
 #include "restore_numbers.h"
 #include "syscalls.h"
-
-#define ROOM_BYTES (256 << 10)
-#define SMALL_BYTES 4096 /* any new socket takes so much */
-#define BUFFERS_SET 72   /* SO_BUF_LOCK */
+#include "tcp_buffers.h"
 
 enum tcp_option { OPTION_MSS = 2, OPTION_SCALES = 3, OPTION_SACK = 4, OPTION_TIMESTAMPS = 8 };
 
@@ -26,44 +23,16 @@ static void must(long result)
         end_restart("a connection to another part cannot be recreated", (uint64_t)-result);
 }
 
-static long set(long fd, int level, int name, uint32_t value)
-{
-    return RAW(SYS_setsockopt, fd, level, name, &value, sizeof value);
-}
-
-/* What new sockets of this network begin with: the second of three numbers. The answer is what it was. */
-static uint64_t set_first_buffer(const char *path, uint64_t octets)
-{
-    char text[64];
-    if (!octets || read_whole(path) <= 0)
-        return 0;
-    const char *at = (const char *)table(SCRATCH_TEXT)->data;
-    struct writer writer = write_to(text, sizeof text);
-    write_number(&writer, read_number(&at, 10), 10);
-    write_text(&writer, " ");
-    write_number(&writer, octets, 10);
-    skip_spaces(&at);
-    long fd = RAW(SYS_openat, AT_FDCWD, path, O_WRONLY | O_CLOEXEC, 0);
-    RAW(SYS_write, fd, text, writer.at - text);
-    RAW(SYS_close, fd);
-    return read_number(&at, 10);
-}
-
-static uint64_t room_for(uint64_t queued)
-{
-    return queued <= SMALL_BYTES ? 0 : queued + queued / 4 + ROOM_BYTES;
-}
-
 /* The kernel had let the queues grow beyond what an ordinary user may ask for with SO_SNDBUF and SO_RCVBUF. */
 static long roomy_socket(const struct descriptor *one, const struct far_connection *saved)
 {
-    static const char receiving[] = "/proc/sys/net/ipv4/tcp_rmem", sending[] = "/proc/sys/net/ipv4/tcp_wmem";
-    uint64_t unread = room_for(saved->unread);
-    uint64_t receives = set_first_buffer(receiving, unread > saved->receive_buffer ? unread : saved->receive_buffer);
-    uint64_t sends = set_first_buffer(sending, room_for((uint64_t)saved->sent + saved->unsent));
+    uint64_t unread = buffer_for(saved->unread);
+    uint64_t receives =
+        buffers_set(RECEIVE_BUFFER, BUFFER_FIRST, unread > saved->receive_buffer ? unread : saved->receive_buffer);
+    uint64_t sends = buffers_set(SEND_BUFFER, BUFFER_FIRST, buffer_for((uint64_t)saved->sent + saved->unsent));
     long fd = put_aside(RAW(SYS_socket, one->domain, SOCK_STREAM | SOCK_NONBLOCK, IPPROTO_TCP));
-    set_first_buffer(receiving, receives);
-    set_first_buffer(sending, sends);
+    buffers_set(RECEIVE_BUFFER, BUFFER_FIRST, receives);
+    buffers_set(SEND_BUFFER, BUFFER_FIRST, sends);
     must(fd);
     return fd;
 }
@@ -76,8 +45,8 @@ static long connect_ends(long fd, const struct descriptor *one)
 
 static void begin_queue(long fd, int queue, uint32_t sequence)
 {
-    must(set(fd, IPPROTO_TCP, TCP_REPAIR_QUEUE, (uint32_t)queue));
-    must(set(fd, IPPROTO_TCP, TCP_QUEUE_SEQ, sequence));
+    must(socket_set(fd, IPPROTO_TCP, TCP_REPAIR_QUEUE, (uint32_t)queue));
+    must(socket_set(fd, IPPROTO_TCP, TCP_QUEUE_SEQ, sequence));
 }
 
 static const uint8_t *fill(long fd, const uint8_t *octets, uint32_t length)
@@ -107,21 +76,21 @@ static void agree_on_options(long fd, const struct far_connection *saved)
 /* An end that has sent its last may be gone, and would answer a probe of its window with a reset. */
 static void repair(long fd, const struct descriptor *one, const struct far_connection *saved)
 {
-    must(set(fd, IPPROTO_TCP, TCP_REPAIR, TCP_REPAIR_ON));
+    must(socket_set(fd, IPPROTO_TCP, TCP_REPAIR, TCP_REPAIR_ON));
     begin_queue(fd, TCP_SEND_QUEUE, saved->sent_from);
     begin_queue(fd, TCP_RECV_QUEUE, saved->unread_from);
-    set(fd, IPPROTO_TCP, TCP_MAXSEG, saved->segment_octets);
+    socket_set(fd, IPPROTO_TCP, TCP_MAXSEG, saved->segment_octets);
     must(connect_ends(fd, one));
     agree_on_options(fd, saved);
     const uint8_t *rest = fill(fd, (const uint8_t *)(saved + 1), saved->unread);
     must(RAW(SYS_setsockopt, fd, IPPROTO_TCP, TCP_REPAIR_WINDOW, &saved->window, sizeof saved->window));
-    must(set(fd, IPPROTO_TCP, TCP_REPAIR_QUEUE, TCP_SEND_QUEUE));
+    must(socket_set(fd, IPPROTO_TCP, TCP_REPAIR_QUEUE, TCP_SEND_QUEUE));
     rest = fill(fd, rest, saved->sent);
     if (saved->flags & FAR_HAS_SENT_END)
         RAW(SYS_shutdown, fd, SHUT_WR);
-    must(set(fd, IPPROTO_TCP, TCP_REPAIR_QUEUE, TCP_NO_QUEUE));
-    must(set(fd, IPPROTO_TCP, TCP_REPAIR,
-             (uint32_t)(saved->flags & FAR_HAS_GOT_END ? TCP_REPAIR_OFF_NO_WP : TCP_REPAIR_OFF)));
+    must(socket_set(fd, IPPROTO_TCP, TCP_REPAIR_QUEUE, TCP_NO_QUEUE));
+    must(socket_set(fd, IPPROTO_TCP, TCP_REPAIR,
+                    (uint32_t)(saved->flags & FAR_HAS_GOT_END ? TCP_REPAIR_OFF_NO_WP : TCP_REPAIR_OFF)));
     fill(fd, rest, saved->unsent);
     if (saved->flags & FAR_HAS_SHUT)
         RAW(SYS_shutdown, fd, SHUT_WR);
@@ -135,15 +104,15 @@ void restore_far_connection(const struct descriptor *one)
     long fd = roomy_socket(one, saved);
     spend_entries_of(one, fd); /* a full socket is not ready */
     if (saved->flags & FAR_CALLS) {
-        set(fd, SOL_SOCKET, SO_REUSEADDR, 1);
+        socket_set(fd, SOL_SOCKET, SO_REUSEADDR, 1);
         long calling = connect_ends(fd, one);
         must(calling == -EINPROGRESS ? 0 : calling);
     } else {
         repair(fd, one, saved);
     }
-    set(fd, SOL_SOCKET, SO_REUSEADDR, 1);                   /* its listener is still to be bound */
-    set(fd, SOL_SOCKET, SO_SNDBUF, saved->send_buffer / 2); /* else a writer that waits would get more each time */
-    set(fd, SOL_SOCKET, BUFFERS_SET, 0);
+    socket_set(fd, SOL_SOCKET, SO_REUSEADDR, 1);                   /* its listener is still to be bound */
+    socket_set(fd, SOL_SOCKET, SO_SNDBUF, saved->send_buffer / 2); /* else a writer that waits would get more each time */
+    socket_set(fd, SOL_SOCKET, SO_BUFFERS_SET, 0);
     place_descriptor(fd, one);
 }
 

@@ -11,6 +11,8 @@
 #include "restore_messages.h"
 #include "restore_numbers.h"
 #include "syscalls.h"
+#include "tcp_buffers.h"
+#include "tcp_clients.h"
 
 #define FOR_EACH(one) \
     for (const struct descriptor *one = PLAN_AT(SECTION_DESCRIPTORS, struct descriptor), \
@@ -18,11 +20,6 @@
 
 /* The killed program's connection may hold a port still (TIME_WAIT), and another machine has other addresses. */
 enum giving_up { PORT_HERE = 1, PORT_THERE = 2, HOSTS = 4, ALL_OF_THEM = 7 };
-
-static void set_option(long fd, int name, uint32_t value)
-{
-    RAW(SYS_setsockopt, fd, SOL_SOCKET, name, &value, sizeof value);
-}
 
 static union ip_address address_of(const void *saved, bool any_port, bool on_loopback)
 {
@@ -43,7 +40,7 @@ static union ip_address address_of(const void *saved, bool any_port, bool on_loo
 static long bound_to(union ip_address *address, int type)
 {
     long fd = put_aside(RAW(SYS_socket, address->four.sin_family, type, 0));
-    set_option(fd, SO_REUSEADDR, type == SOCK_STREAM);
+    socket_set(fd, SOL_SOCKET, SO_REUSEADDR, type == SOCK_STREAM);
     if (RAW(SYS_bind, fd, address, sizeof *address) == 0 &&
         RAW(SYS_getsockname, fd, address, &(uint32_t){sizeof *address}) == 0)
         return fd;
@@ -83,15 +80,24 @@ static bool try_connect(const struct descriptor *one, const void *peer, unsigned
 /* Asking for so much at once makes room for it, and unlike SO_RCVBUF leaves the kernel free to make more. */
 static void send_unread(long from, long to, const struct descriptor *reader)
 {
-    set_option(to, SO_RCVLOWAT, 2 * (uint32_t)reader->channel_length);
+    socket_set(to, SOL_SOCKET, SO_RCVLOWAT, 2 * (uint32_t)reader->channel_length);
     RAW(SYS_setsockopt, from, SOL_SOCKET, SO_SNDTIMEO, &(struct kernel_timespec){.seconds = 10},
         sizeof(struct kernel_timespec));
     refill(from, reader);
 }
 
+/* With its enlarged buffer, a writer that waits would get more room at each restart. */
+static void limit_sending(long fd, const struct descriptor *one, bool was_enlarged)
+{
+    if (!was_enlarged)
+        return;
+    socket_set(fd, SOL_SOCKET, SO_SNDBUF, saved_send_buffer(one) / 2);
+    socket_set(fd, SOL_SOCKET, SO_BUFFERS_SET, 0);
+}
+
 static void finish_end(long fd, const struct descriptor *one)
 {
-    set_option(fd, SO_REUSEPORT, one->reuse_port); /* or no further listener could share its port */
+    socket_set(fd, SOL_SOCKET, SO_REUSEPORT, one->reuse_port); /* or no further listener could share its port */
     if (one->shut)
         RAW(SYS_shutdown, fd, SHUT_WR);
     place_descriptor(fd, one);
@@ -103,19 +109,24 @@ static void restore_connection(const struct descriptor *one)
     long ends[2];
     unsigned always = peer ? 0 : PORT_THERE; /* that port may be another program's */
     const void *there = peer ? peer->address : one->peer_address;
+    uint64_t longer = peer && peer->channel_length > one->channel_length ? peer->channel_length : one->channel_length;
+    uint64_t first = buffers_set(SEND_BUFFER, BUFFER_FIRST, buffer_for(longer));
     for (unsigned given_up = always; !try_connect(one, there, given_up | always, ends); given_up++)
         if (given_up == ALL_OF_THEM)
             end_restart("a TCP connection within the program cannot be recreated: is the loopback up?", 0);
+    buffers_set(SEND_BUFFER, BUFFER_FIRST, first);
     spend_entries_of(one, ends[0]); /* a full socket is not ready */
     if (peer)
         spend_entries_of(peer, ends[1]);
     send_unread(ends[1], ends[0], one);
     if (peer) {
         send_unread(ends[0], ends[1], peer);
+        limit_sending(ends[1], peer, first);
         finish_end(ends[1], peer);
     } else {
         RAW(SYS_close, ends[1]);
     }
+    limit_sending(ends[0], one, first);
     finish_end(ends[0], one);
 }
 
@@ -132,6 +143,36 @@ static bool call_door(const struct descriptor *one)
     return true;
 }
 
+static void make_client(const struct descriptor *one)
+{
+    long fd = put_aside(RAW(SYS_socket, one->domain, SOCK_STREAM, 0));
+    spend_entries_of(one, fd);
+    place_descriptor(fd, one);
+}
+
+static void connect_clients_in(const struct descriptor *one)
+{
+    for (uint64_t at = 0; at < one->channel_length;) {
+        const struct waiting_client *client = (const void *)(PLAN_AT(SECTION_CHANNELS, uint8_t) + one->channel + at);
+        long fd = client->fd >= 0 ? client->fd : RAW(SYS_socket, client->to.four.sin_family, SOCK_STREAM, 0);
+        if (!client_connect(fd, client))
+            end_restart("a TCP connection that waited to be accepted cannot be recreated", (uint64_t)one->fd);
+        if (client->fd < 0)
+            RAW(SYS_close, fd);
+        at += (sizeof *client + client->length + 7) & ~7ull;
+    }
+}
+
+void restore_waiting_clients(void)
+{
+    FOR_EACH(one)
+        if (one->type == DESCRIPTOR_LISTENER && one->protocol == IPPROTO_TCP)
+            connect_clients_in(one);
+    FOR_EACH(one)
+        if (one->type == DESCRIPTOR_CONNECTION && one->peer == PEER_LISTENER)
+            connect_clients_in(one);
+}
+
 void restore_connections(void)
 {
     FOR_EACH(one) /* first, for they cannot take other ports */
@@ -139,6 +180,8 @@ void restore_connections(void)
             place_descriptor(make_lost_socket(one), one);
         else if (one->type == DESCRIPTOR_CONNECTION && one->peer == PEER_FAR)
             restore_far_connection(one);
+        else if (one->type == DESCRIPTOR_CONNECTION && one->peer == PEER_LISTENER)
+            make_client(one);
     FOR_EACH(one)
         if (one->type == DESCRIPTOR_CONNECTION && one->peer >= -1 && one->fd > one->peer)
             restore_connection(one);

@@ -5,6 +5,7 @@
 /* Before any listener has its port. */
 void restore_connections(void);
 /* When all sockets have their ports and options. */
+void restore_waiting_clients(void);
 void restore_datagrams(void);
 
 #endif

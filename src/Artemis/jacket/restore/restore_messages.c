@@ -135,18 +135,28 @@ static void let_wait(const struct descriptor *listener)
         COMMON->accepts_by_hook[file.st_ino % SOCKETS_KNOWN] = listener->values[2] != 0;
 }
 
-/* For a process that was already reaped, a child that exits at once stands in. */
-static long open_pidfd(const struct descriptor *descriptor)
+static long open_pidfd(const struct descriptor *descriptor, long process)
 {
-    uint32_t flags = descriptor->flags & (O_NONBLOCK | O_EXCL); /* PIDFD_NONBLOCK, PIDFD_THREAD */
-    if (descriptor->values[0])
-        return RAW(SYS_pidfd_open, descriptor->values[0], flags);
+    return RAW(SYS_pidfd_open, process, descriptor->flags & (O_NONBLOCK | O_EXCL)); /* PIDFD_NONBLOCK, PIDFD_THREAD */
+}
+
+/* All files of an ended process fail alike, so any one will do. */
+static long open_any_file_of(const struct descriptor *descriptor, long process)
+{
+    char path[48];
+    numbered_path(path, sizeof path, "/proc/", (uint64_t)process, S_ISDIR(descriptor->mode) ? "" : "/stat");
+    return RAW(SYS_openat, AT_FDCWD, path, (descriptor->flags & O_PATH) | O_CLOEXEC, 0);
+}
+
+/* For a process or thread that has ended, a child that exits at once stands in. */
+static long open_of_ended(const struct descriptor *descriptor, bool as_pidfd)
+{
     long child = RAW(SYS_clone, 0, 0, 0, 0, 0);
     if (child == 0)
         RAW(SYS_exit_group, 0);
     if (child < 0)
         return child;
-    long fd = RAW(SYS_pidfd_open, child, flags);
+    long fd = as_pidfd ? open_pidfd(descriptor, child) : open_any_file_of(descriptor, child);
     RAW(SYS_wait4, child, 0, __WALL, 0);
     return fd;
 }
@@ -155,7 +165,9 @@ static long open_pidfd(const struct descriptor *descriptor)
 static void open_of_process(const struct descriptor *descriptor)
 {
     const char *path = plan_string(descriptor->path);
-    long fd = is_pidfd(path) ? open_pidfd(descriptor)
+    bool has_ended = is_pidfd(path) ? !descriptor->values[0] : descriptor->values[0] != 0;
+    long fd = has_ended ? open_of_ended(descriptor, is_pidfd(path))
+        : is_pidfd(path) ? open_pidfd(descriptor, (long)descriptor->values[0])
         : RAW(SYS_openat, AT_FDCWD, path, (descriptor->flags & ~(uint32_t)O_CREAT) | O_CLOEXEC, 0);
     if (fd < 0 || !pass_descriptor(OTHER_END(descriptor), fd))
         end_restart_file(path, " cannot be opened again", fd < 0 ? fd : 0);

@@ -13,6 +13,7 @@
 #include "names.h"
 #include "notes.h"
 #include "queues.h"
+#include "removed_folders.h"
 #include "syscalls.h"
 #include "terminals.h"
 #include "text.h"
@@ -218,6 +219,17 @@ static bool pidfd_save(struct descriptor *descriptor, const char *info)
     return is_in_cut();
 }
 
+/* The group has a /proc of its own. What is not there any more was of a member or a thread that has ended. */
+static bool process_file_save(struct descriptor *descriptor, const char *link)
+{
+    struct stat own;
+    descriptor->type = DESCRIPTOR_OF_PROCESS;
+    descriptor->values[0] = !leads_to(link, descriptor->device, descriptor->inode);
+    return (RAW(SYS_stat, "/proc/self", &own) == 0 && own.st_dev == descriptor->device) ||
+           fail_with(FAILURE_PASSING, "The program has ", link, " open, of a process outside the group, which cannot "
+                                                                "be saved: close it.");
+}
+
 /* It looks like a file in the root folder. */
 static bool is_message_queue(const struct descriptor *descriptor, const char *link)
 {
@@ -232,13 +244,13 @@ bool descriptor_classify(struct descriptor *descriptor, const char *link, const 
     if (S_ISREG(descriptor->mode))
         is_inherited(descriptor); /* for a restart that may not open it */
     descriptor->type = DESCRIPTOR_FILE;
-    if ((ARENA->asked.flags & PREPARE_DOOR) && is_of_process(link))
-        return is_in_cut();
-    if (ARENA->in_group && is_of_process(link)) {
-        descriptor->type = DESCRIPTOR_OF_PROCESS;
-        return leads_to(link, descriptor->device, descriptor->inode) ||
-               fail_with(FAILURE_PASSING, "The program has ", link, " open, of a process that is gone or outside the "
-                                                                     "group, which cannot be saved: close it.");
+    if (is_of_process(link) && (ARENA->in_group || (ARENA->asked.flags & PREPARE_DOOR) ||
+                                !leads_to(link, descriptor->device, descriptor->inode)))
+        return is_in_cut() && process_file_save(descriptor, link);
+    if (S_ISDIR(descriptor->mode) && text_ends(link, " (deleted)") &&
+        (descriptor->values[0] = removed_levels(descriptor->fd, &descriptor->path)) != 0) {
+        descriptor->type = DESCRIPTOR_REMOVED_FOLDER;
+        return true;
     }
     if ((descriptor->flags & O_PATH) || S_ISDIR(descriptor->mode) || is_of_process(link))
         return is_there(descriptor, link);

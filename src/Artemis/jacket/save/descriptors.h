@@ -27,6 +27,7 @@ enum descriptor_type {
     DESCRIPTOR_LOST_TERMINAL, /* its master is outside the group, or closed: it comes back hung up */
     DESCRIPTOR_QUEUE,      /* POSIX messages */
     DESCRIPTOR_OF_PROCESS, /* in a cut: a file of /proc/PID or a pidfd, which can be opened only when all are built */
+    DESCRIPTOR_REMOVED_FOLDER, /* its path is that of its nearest ancestor that is not removed */
 };
 
 #define ADDRESS_BYTES 128
@@ -58,7 +59,8 @@ struct descriptor {
     uint64_t channel;      /* where its content stands in SECTION_CHANNELS */
     uint64_t channel_length;
     uint64_t values[4];    /* eventfd: count, semaphore. timerfd: clock, ticks, left, interval (ns). signalfd: mask.
-                              pidfd: the process, or 0 if that was reaped.
+                              pidfd: the process, or 0 if that was reaped. File of /proc/PID: that its owner has ended.
+                              removed directory: its removed_levels.
                               pipe: capacity, that it is a FIFO's reader which has had no writer yet.
                               terminal: the process group in the foreground.
                               Tty: at [1], that it is not hung up. queue: most messages, most octets of one.

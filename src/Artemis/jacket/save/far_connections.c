@@ -14,13 +14,11 @@
 #include "descriptor_kinds.h"
 #include "holdings.h"
 #include "syscalls.h"
+#include "tcp_buffers.h"
+#include "tcp_queues.h"
 
 #define ANSWER_BYTES (1 << 20)
-#define SEGMENT_MOST (128 << 10)   /* the queue begins with a whole segment, though some of it may be acknowledged */
 #define LAST_WORDS_MOST (1 << 20)  /* a new connection surely takes so much back */
-
-enum state { ESTABLISHED = 1, SYN_SENT, SYN_RECV, FIN_WAIT1, FIN_WAIT2, TIME_WAIT, CLOSED, CLOSE_WAIT, LAST_ACK,
-             CLOSING = 11 };
 
 bool has_parts_network(void)
 {
@@ -39,35 +37,13 @@ bool leads_to_other_part(const struct descriptor *socket)
     return is_far(endpoint_of(socket->address), endpoint_of(socket->peer_address)) && has_parts_network();
 }
 
-static uint32_t get(int64_t fd, int level, int name)
-{
-    uint32_t value = 0;
-    RAW(SYS_getsockopt, fd, level, name, &value, &(uint32_t){sizeof value});
-    return value;
-}
-
-static long set(int64_t fd, int level, int name, int32_t value)
-{
-    return RAW(SYS_setsockopt, fd, level, name, &value, sizeof value);
-}
-
-static uint32_t count_of(int64_t fd, unsigned request)
-{
-    uint32_t octets = 0;
-    RAW(SYS_ioctl, fd, request, &octets);
-    return octets;
-}
-
 /* Adds a queue to SECTION_CHANNELS, and answers how long it is; *end is the sequence number behind it. */
 static long add_queue(int64_t fd, int queue, uint64_t room, uint32_t *end)
 {
     struct table *channels = table(SECTION_CHANNELS);
     uint64_t before = channels->used;
     void *octets = table_add(SECTION_CHANNELS, room);
-    set(fd, IPPROTO_TCP, TCP_REPAIR_QUEUE, queue);
-    *end = get(fd, IPPROTO_TCP, TCP_QUEUE_SEQ);
-    long got = !octets ? -ENOMEM : room ? RAW(SYS_recvfrom, fd, octets, room, MSG_PEEK | MSG_DONTWAIT, 0, 0) : 0;
-    set(fd, IPPROTO_TCP, TCP_REPAIR_QUEUE, TCP_NO_QUEUE);
+    long got = octets ? repair_peek(fd, queue, octets, room, end) : -ENOMEM;
     channels->used = before + (got > 0 ? (uint64_t)got : 0);
     return got;
 }
@@ -78,9 +54,9 @@ static long add_queue(int64_t fd, int queue, uint64_t room, uint32_t *end)
  */
 static bool read_queues(int64_t fd, struct far_connection *saved)
 {
-    uint32_t fin = (saved->flags & FAR_HAS_SHUT) != 0, waiting = count_of(fd, SIOCOUTQNSD);
-    uint32_t queued = count_of(fd, SIOCOUTQ), received_to, written_to;
-    saved->unread = count_of(fd, SIOCINQ);
+    uint32_t fin = (saved->flags & FAR_HAS_SHUT) != 0, waiting = socket_count(fd, SIOCOUTQNSD);
+    uint32_t queued = socket_count(fd, SIOCOUTQ), received_to = 0, written_to = 0;
+    saved->unread = socket_count(fd, SIOCINQ);
     long unread = add_queue(fd, TCP_RECV_QUEUE, saved->unread, &received_to);
     long written = add_queue(fd, TCP_SEND_QUEUE, queued ? queued + SEGMENT_MOST : 0, &written_to);
     saved->flags |= fin && !waiting ? FAR_HAS_SENT_END : 0;
@@ -88,29 +64,26 @@ static bool read_queues(int64_t fd, struct far_connection *saved)
     saved->sent = (uint32_t)written - saved->unsent;
     saved->unread_from = received_to - saved->unread;
     saved->sent_from = written_to - fin - (uint32_t)written;
-    return unread == saved->unread && written >= 0 && written + fin >= queued && count_of(fd, SIOCINQ) == unread;
+    return unread == saved->unread && written >= 0 && written + fin >= queued && socket_count(fd, SIOCINQ) == unread;
 }
 
 static bool read_in_repair(int64_t fd, struct far_connection *saved)
 {
-    uint32_t reuse = get(fd, SOL_SOCKET, SO_REUSEADDR); /* which the end of a repair forgets */
-    long refused = set(fd, IPPROTO_TCP, TCP_REPAIR, TCP_REPAIR_ON);
-    if (refused)
-        return fail_number(FAILURE_SYSTEM, "A connection to another part cannot be inspected (TCP_REPAIR, error ",
-                           -refused, ").");
-    saved->segment_octets = get(fd, IPPROTO_TCP, TCP_MAXSEG);
+    uint32_t reuse;
+    if (!repair_begin(fd, &reuse))
+        return false;
+    saved->segment_octets = socket_get(fd, IPPROTO_TCP, TCP_MAXSEG);
     bool is_read = read_queues(fd, saved) &&
                    RAW(SYS_getsockopt, fd, IPPROTO_TCP, TCP_REPAIR_WINDOW, &saved->window,
                        &(uint32_t){sizeof saved->window}) == 0;
-    set(fd, IPPROTO_TCP, TCP_REPAIR, TCP_REPAIR_OFF_NO_WP);
-    set(fd, SOL_SOCKET, SO_REUSEADDR, (int32_t)reuse);
+    repair_end(fd, reuse);
     return is_read || fail_number(FAILURE_PASSING, "TCP socket ", blame(fd), " changed while it was read: try again.");
 }
 
 /* One that was never made is a socket that may call again. Of any other only what is unread counts, as at home. */
 static bool closed_one_save(struct descriptor *socket, const struct tcp_info *info)
 {
-    uint32_t unread = count_of(socket->fd, SIOCINQ);
+    uint32_t unread = socket_count(socket->fd, SIOCINQ);
     if (!info->tcpi_bytes_acked && !info->tcpi_bytes_received) {
         socket->type = DESCRIPTOR_SOCKET;
         zero_octets(socket->address, sizeof socket->address);
@@ -127,24 +100,24 @@ static bool closed_one_save(struct descriptor *socket, const struct tcp_info *in
     return messages_save(socket);
 }
 
-static uint32_t flags_of(uint8_t state, short events)
+static uint32_t flags_of(enum tcp_states state, short events)
 {
-    bool has_shut = state == FIN_WAIT1 || state == FIN_WAIT2 || state == LAST_ACK || state == CLOSING;
+    bool has_shut = state & (SENDS_ITS_END | FIN_WAIT2);
     return (state == SYN_SENT ? FAR_CALLS : 0) | (has_shut ? FAR_HAS_SHUT : 0) |
            (events & POLLRDHUP ? FAR_HAS_GOT_END : 0);
 }
 
 bool far_connection_save(struct descriptor *socket)
 {
-    struct tcp_info info = {0};
+    struct tcp_info info = tcp_info_of(socket->fd);
+    enum tcp_states state = 1U << info.tcpi_state;
     struct pollfd seen = {.fd = (int)socket->fd, .events = POLLPRI | POLLRDHUP};
-    RAW(SYS_getsockopt, socket->fd, IPPROTO_TCP, TCP_INFO, &info, &(uint32_t){sizeof info});
     RAW(SYS_poll, &seen, 1, 0);
-    socket->reuse_address = get(socket->fd, SOL_SOCKET, SO_REUSEADDR);
+    socket->reuse_address = socket_get(socket->fd, SOL_SOCKET, SO_REUSEADDR);
     socket_options_save(socket);
-    if (info.tcpi_state == CLOSED)
+    if (state == CLOSED)
         return closed_one_save(socket, &info);
-    if ((seen.revents & POLLPRI) || info.tcpi_state == SYN_RECV)
+    if ((seen.revents & POLLPRI) || state == SYN_RECV)
         return fail_number(FAILURE_PASSING, "TCP socket ", blame(socket->fd),
                            " has urgent data from another part, or is being connected from there: try again.");
     socket->type = DESCRIPTOR_CONNECTION;
@@ -154,17 +127,17 @@ bool far_connection_save(struct descriptor *socket)
     if (!saved)
         return false;
     *saved = (struct far_connection){
-        .flags = flags_of(info.tcpi_state, seen.revents), .options = info.tcpi_options,
+        .flags = flags_of(state, seen.revents), .options = info.tcpi_options,
         .scales = info.tcpi_snd_wscale | (uint32_t)info.tcpi_rcv_wscale << 16,
-        .receive_buffer = get(socket->fd, SOL_SOCKET, SO_RCVBUF),
-        .send_buffer = get(socket->fd, SOL_SOCKET, SO_SNDBUF)};
+        .receive_buffer = socket_get(socket->fd, SOL_SOCKET, SO_RCVBUF),
+        .send_buffer = socket_get(socket->fd, SOL_SOCKET, SO_SNDBUF)};
     return (saved->flags & FAR_CALLS) ||
            (read_in_repair(socket->fd, saved) && table_add(SECTION_CHANNELS, -table(SECTION_CHANNELS)->used & 7));
 }
 
 static bool refuse_unheld(const struct inet_diag_msg *end)
 {
-    bool is_closed = end->idiag_state == FIN_WAIT1 || end->idiag_state == LAST_ACK || end->idiag_state == CLOSING;
+    bool is_closed = (1U << end->idiag_state) & SENDS_ITS_END;
     return fail_number(FAILURE_PASSING, "A connection with another part, at port ",
                        __builtin_bswap16(end->id.idiag_sport),
                        is_closed ? ", was closed before all had arrived there: try again when that has read it."
@@ -193,8 +166,7 @@ bool far_ends_are_held(void)
         return true;
     struct tcp_lookup question = {
         {.nlmsg_len = sizeof question, .nlmsg_type = SOCK_DIAG_BY_FAMILY, .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP},
-        {.sdiag_protocol = IPPROTO_TCP, .idiag_states = 1 << ESTABLISHED | 1 << SYN_RECV | 1 << CLOSE_WAIT |
-                                                        1 << FIN_WAIT1 | 1 << LAST_ACK | 1 << CLOSING}};
+        {.sdiag_protocol = IPPROTO_TCP, .idiag_states = ESTABLISHED | SYN_RECV | CLOSE_WAIT | SENDS_ITS_END}};
     long netlink = RAW(SYS_socket, AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
     bool are_held = true;
     for (int turn = 0; turn < 2 && are_held; turn++) {

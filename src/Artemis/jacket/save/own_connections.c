@@ -1,12 +1,12 @@
 /*
  * TCP connections within the program. Those that lead outside come back at their end, as after a crash of the other
- * side; here the other side could not have crashed alone. An ordinary user can look at what has arrived, but not at
- * what waits to be sent or accepted: while there is any such, there is no checkpoint. Of a connection to the group's
- * door nothing is kept but its addresses and options.
+ * side; here the other side could not have crashed alone. In the group's own network all data in flight is saved
+ * (tcp_queues.h, tcp_clients.h). In the machine's network only what has arrived can be seen: while anything waits to be
+ * sent or accepted, there is no checkpoint. Of a connection to the group's door only addresses and options are kept.
  */
 #define _GNU_SOURCE
 #include "tcp_lookup.h"
-#include <linux/tcp.h>
+#include <linux/sockios.h>
 #include <poll.h>
 #include <sys/ioctl.h>
 #include "arena.h"
@@ -16,37 +16,22 @@
 #include "far_connections.h"
 #include "holdings.h"
 #include "syscalls.h"
+#include "tcp_buffers.h"
+#include "tcp_clients.h"
+#include "tcp_queues.h"
 #include "wire.h"
 
 #define UNREAD_MOST (1 << 20) /* a new connection surely takes so much back */
 #define ANSWER_BYTES (1 << 20)
 
-/* As bits; the C library's header does not go together with the kernel's. */
-enum state {
-    FIN_WAIT1 = 1 << 4, FIN_WAIT2 = 1 << 5, CLOSED = 1 << 7, CLOSE_WAIT = 1 << 8, LAST_ACK = 1 << 9, CLOSING = 1 << 11,
-    TIME_WAIT = 1 << 6,
-    SENDS_ITS_END = FIN_WAIT1 | LAST_ACK | CLOSING,
-    HAS_SHUT = SENDS_ITS_END | FIN_WAIT2 | CLOSED,
-    HAS_GOT_END = CLOSE_WAIT | LAST_ACK | CLOSING | CLOSED,
-};
+/* Who is at the other end of a connection. */
+enum owners { OF_MEMBER = 1, OF_DOOR = 2 };
 
 /* SCRATCH_SORT: the TCP sockets by their own port, then by the peer's, which is 0 for a listener. */
 struct by_ports {
     uint64_t ports;
     struct descriptor *socket;
 };
-
-static struct tcp_info info_of(const struct descriptor *socket)
-{
-    struct tcp_info info = {0};
-    RAW(SYS_getsockopt, socket->fd, IPPROTO_TCP, TCP_INFO, &info, &(uint32_t){sizeof info});
-    return info;
-}
-
-static bool is_in(const struct tcp_info *info, enum state states)
-{
-    return (1u << info->tcpi_state) & states;
-}
 
 static bool not_now(const struct descriptor *socket, const char *why)
 {
@@ -91,8 +76,9 @@ static bool is_doors(long lookups, struct endpoint own, struct endpoint peer)
     return tcp_found_in(&answer.head, RAW(SYS_read, lookups, &answer, sizeof answer)) && answer.found.idiag_inode;
 }
 
-static bool finds_unheld(long netlink, long lookups)
+static unsigned owners_in_answer(long netlink, long lookups)
 {
+    unsigned owners = 0;
     long got;
     while ((got = RAW(SYS_recvfrom, netlink, table(SCRATCH_CHANNEL)->data, ANSWER_BYTES, MSG_DONTWAIT, 0, 0)) > 0)
         for (struct nlmsghdr *head = TABLE_AT(SCRATCH_CHANNEL, struct nlmsghdr); NLMSG_OK(head, got);
@@ -102,15 +88,17 @@ static bool finds_unheld(long netlink, long lookups)
                 continue;
             struct endpoint own = endpoint_from(one->idiag_family, one->id.idiag_src, one->id.idiag_sport);
             struct endpoint peer = endpoint_from(one->idiag_family, one->id.idiag_dst, one->id.idiag_dport);
-            if (is_within_machine(own, peer) && !is_doors(lookups, peer, own))
-                return true;
+            if (is_doors(lookups, peer, own))
+                owners |= OF_DOOR;
+            else if (is_within_machine(own, peer))
+                owners |= OF_MEMBER;
         }
-    return false;
+    return owners;
 }
 
-/* An end within this machine that no process has: closed, or not accepted yet. Those that the door has called do not
- * count: it calls again. The kernel walks its whole table for each family that it is asked for. */
-static bool has_unheld_end(long lookups, uint8_t family, uint16_t port, enum state states)
+/* Whose peers the ends are that no process has: closed, or not accepted yet. The kernel walks its whole table for each
+ * family that it is asked for. */
+static unsigned unheld_ends(long lookups, uint8_t family, uint16_t port, enum tcp_states states)
 {
     struct {
         struct nlmsghdr head;
@@ -119,19 +107,19 @@ static bool has_unheld_end(long lookups, uint8_t family, uint16_t port, enum sta
         {.nlmsg_len = sizeof question, .nlmsg_type = SOCK_DIAG_BY_FAMILY, .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP},
         {.sdiag_family = family, .sdiag_protocol = IPPROTO_TCP, .idiag_states = states, .id = {.idiag_sport = port}}};
     long netlink = RAW(SYS_socket, AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
-    bool is_found = RAW(SYS_write, netlink, &question, sizeof question) > 0 && finds_unheld(netlink, lookups);
+    unsigned owners = RAW(SYS_write, netlink, &question, sizeof question) > 0 ? owners_in_answer(netlink, lookups) : 0;
     RAW(SYS_close, netlink);
-    return is_found;
+    return owners;
 }
 
 bool port_lingers(uint16_t port)
 {
-    const enum state states = TIME_WAIT | FIN_WAIT2 | SENDS_ITS_END;
-    return has_unheld_end(-1, AF_INET, port, states) || has_unheld_end(-1, AF_INET6, port, states);
+    const enum tcp_states states = TIME_WAIT | FIN_WAIT2 | SENDS_ITS_END;
+    return unheld_ends(-1, AF_INET, port, states) || unheld_ends(-1, AF_INET6, port, states);
 }
 
-/* An end that its process has closed, with something that has not arrived yet. */
-static bool is_closed_and_sends(struct endpoint own, struct endpoint peer)
+/* Of an end that its process has closed: how much has not arrived yet. It is 0 for any other end. */
+static uint32_t unsent_after_close(struct endpoint own, struct endpoint peer)
 {
     struct tcp_lookup lookup = tcp_lookup_of(own, peer);
     struct {
@@ -142,71 +130,101 @@ static bool is_closed_and_sends(struct endpoint own, struct endpoint peer)
     bool is_found = RAW(SYS_write, netlink, &lookup, sizeof lookup) > 0 &&
                     tcp_found_in(&answer.head, RAW(SYS_read, netlink, &answer, sizeof answer));
     RAW(SYS_close, netlink);
-    return is_found && !answer.found.idiag_inode && ((1u << answer.found.idiag_state) & SENDS_ITS_END);
+    bool is_closed = is_found && !answer.found.idiag_inode && ((1U << answer.found.idiag_state) & SENDS_ITS_END);
+    return is_closed ? answer.found.idiag_wqueue : 0;
 }
 
-static bool has_all_arrived(const struct tcp_info *here, const struct descriptor *peer)
+/* A repair can falsify a sender's count of what it has sent, so the group's own network waits for acknowledgments. */
+static bool has_all_arrived(const struct descriptor *socket, const struct descriptor *peer)
 {
-    struct tcp_info there = info_of(peer);
-    return is_in(here, HAS_GOT_END) ||
-           (!there.tcpi_notsent_bytes && there.tcpi_bytes_sent - there.tcpi_bytes_retrans == here->tcpi_bytes_received);
+    if (tcp_is_in(socket->fd, HAS_GOT_END) || !socket_count(peer->fd, SIOCOUTQ))
+        return true;
+    struct tcp_info there = tcp_info_of(peer->fd);
+    return !COMMON->has_own_network && !there.tcpi_notsent_bytes &&
+           there.tcpi_bytes_sent - there.tcpi_bytes_retrans == tcp_info_of(socket->fd).tcpi_bytes_received;
 }
 
 static void door_connection_save(struct descriptor *socket)
 {
-    struct tcp_info info = info_of(socket);
     socket->type = DESCRIPTOR_CONNECTION;
     socket->peer = PEER_DOOR;
-    socket->shut = is_in(&info, HAS_SHUT) ? 2 : 0;
+    socket->shut = tcp_is_in(socket->fd, HAS_SHUT) ? 2 : 0;
     socket_options_save(socket);
+}
+
+static bool is_behind(const struct descriptor *socket)
+{
+    return not_now(socket, " of the program has more to read than a checkpoint can see: try again when it has caught "
+                           "up, or use a UNIX socket.");
+}
+
+/* peer is 0 if the other end has sent its last, and is closed. */
+static bool content_save(struct descriptor *socket, const struct descriptor *peer)
+{
+    struct pollfd urgent = {.fd = (int)socket->fd, .events = POLLPRI};
+    RAW(SYS_poll, &urgent, 1, 0);
+    bool has_all = !peer || has_all_arrived(socket, peer);
+    if ((urgent.revents & POLLPRI) || (!has_all && !COMMON->has_own_network))
+        return is_behind(socket);
+    socket->channel = table(SECTION_CHANNELS)->used;
+    if (has_all ? !messages_save(socket)
+                : !is_in_cut() || !in_flight_save(socket->fd, peer->fd, &socket->channel_length))
+        return false;
+    return socket->channel_length <= UNREAD_MOST || buffers_can_be_set() || is_behind(socket);
 }
 
 static bool connection_save(struct descriptor *socket)
 {
-    static const char is_behind[] = " of the program has more to read than a checkpoint can see: try again when it has "
-                                    "caught up, or use a UNIX socket.";
     struct endpoint own = endpoint_of(socket->address), other = endpoint_of(socket->peer_address);
     const struct descriptor *peer = socket_at(other, own);
     if (peer && socket_at(own, other) != socket)
         return not_now(socket, " of the program has the ports of an earlier one that is still open: close that.");
     if (!peer && !is_within_machine(own, other))
         return true;
-    struct tcp_info info = info_of(socket);
-    int unread = 0;
-    RAW(SYS_ioctl, socket->fd, FIONREAD, &unread);
-    if (!peer && !is_in(&info, HAS_GOT_END)) {
-        if (socket_at(other, (struct endpoint){0}))
-            return not_now(socket, " leads to the program itself, which has not accepted it yet: try again.");
-        return !unread || !is_closed_and_sends(other, own) || not_now(socket, is_behind);
+    if (!peer && !tcp_is_in(socket->fd, HAS_GOT_END)) {
+        uint32_t unsent = unsent_after_close(other, own);
+        if (!unsent && socket_at(other, (struct endpoint){0}))
+            return COMMON->has_own_network
+                       ? is_in_cut() && early_client_save(socket)
+                       : not_now(socket, " leads to the program itself, which has not accepted it yet: try again.");
+        if (COMMON->has_own_network && unsent) {
+            if (!is_in_cut() || !(receive_rest(socket->fd, unsent) || is_behind(socket)))
+                return false;
+        } else if (!tcp_is_in(socket->fd, HAS_GOT_END)) {
+            return !unsent || !socket_count(socket->fd, SIOCINQ) || is_behind(socket);
+        }
     }
-    struct pollfd urgent = {.fd = (int)socket->fd, .events = POLLPRI};
-    RAW(SYS_poll, &urgent, 1, 0);
-    if (unread > UNREAD_MOST || (urgent.revents & POLLPRI) || (peer && !has_all_arrived(&info, peer)))
-        return not_now(socket, is_behind);
     if (peer == socket)
         return not_now(socket, " of the program is its own peer, which cannot be saved: close it.");
     socket->type = DESCRIPTOR_CONNECTION;
     socket->peer = peer ? (int32_t)peer->fd : -1;
-    socket->shut = is_in(&info, HAS_SHUT) ? 2 : 0;
+    socket->shut = tcp_is_in(socket->fd, HAS_SHUT) ? 2 : 0;
     /* Else what a kill leaves of it keeps the restart from its ports for a minute. */
     if (peer)
-        RAW(SYS_setsockopt, socket->fd, SOL_SOCKET, SO_REUSEADDR, &(uint32_t){1}, sizeof(uint32_t));
+        socket_set(socket->fd, SOL_SOCKET, SO_REUSEADDR, 1);
     socket_options_save(socket);
-    return messages_save(socket);
+    return content_save(socket, peer);
 }
 
-/* A member may have connected, sent and closed. A listener tells as "unacked" how many wait. */
-static bool listener_may_be_saved(const struct descriptor *socket, long lookups)
+/*
+ * A listener tells as "unacked" how many wait. The door connects again after a restart, but a member does not. In the
+ * machine's network, a member that still has its socket is found by that.
+ */
+static bool listener_save(struct descriptor *socket, long lookups)
 {
-    return !(ARENA->in_group || (ARENA->asked.flags & PREPARE_DOOR)) || !info_of(socket).tcpi_unacked ||
-           !has_unheld_end(lookups, (uint8_t)socket->domain, endpoint_of(socket->address).port, CLOSE_WAIT) ||
-           not_now(socket, " of the program has not accepted a connection yet that may be its own: try again.");
+    uint32_t count = ARENA->in_group || (ARENA->asked.flags & PREPARE_DOOR) ? tcp_info_of(socket->fd).tcpi_unacked : 0;
+    enum tcp_states states = COMMON->has_own_network ? ESTABLISHED | CLOSE_WAIT : CLOSE_WAIT;
+    uint16_t port = endpoint_of(socket->address).port;
+    unsigned owners = count ? unheld_ends(lookups, (uint8_t)socket->domain, port, states) : 0;
+    if (!(owners & OF_MEMBER))
+        return true;
+    return COMMON->has_own_network && !(owners & OF_DOOR)
+               ? is_in_cut() && queued_clients_save(socket, count, socket_at)
+               : not_now(socket, " of the program has not accepted a connection yet that may be its own: try again.");
 }
 
 static bool tcp_socket_save(struct descriptor *socket, long lookups)
 {
-    if (socket->type == DESCRIPTOR_LISTENER)
-        return listener_may_be_saved(socket, lookups);
     if (leads_to_other_part(socket))
         return far_connection_save(socket);
     if (!is_doors(lookups, endpoint_of(socket->peer_address), endpoint_of(socket->address)))
@@ -230,7 +248,9 @@ bool own_connections_save(void)
     long lookups = count ? open_lookups() : -1;
     bool is_saved = far_ends_are_held();
     for (uint64_t i = 0; is_saved && i < count; i++)
-        is_saved = tcp_socket_save(all[i].socket, lookups);
+        is_saved = all[i].socket->type != DESCRIPTOR_LISTENER || listener_save(all[i].socket, lookups);
+    for (uint64_t i = 0; is_saved && i < count; i++) /* but for the clients that were saved with their listener */
+        is_saved = all[i].socket->type != DESCRIPTOR_LOST_SOCKET || tcp_socket_save(all[i].socket, lookups);
     RAW(SYS_close, lookups);
     return is_saved;
 }

@@ -13,6 +13,7 @@
 #include "notes.h"
 #include "outside.h"
 #include "posix_timers.h"
+#include "removed_folders.h"
 #include "signals.h"
 #include "spare.h"
 #include "syscalls.h"
@@ -155,6 +156,21 @@ static void settings_restore(const struct process_state *state)
         RAW(SYS_mlockall, state->locked_memory & ~MCL_CURRENT);
 }
 
+static bool cwd_save(struct process_state *state)
+{
+    char cwd[4096];
+    long length = RAW(SYS_getcwd, cwd, sizeof cwd);
+    if (length >= 0) {
+        state->cwd = string_add(cwd);
+        return true;
+    }
+    long here = RAW(SYS_openat, AT_FDCWD, "/proc/self/cwd", O_PATH | O_CLOEXEC, 0);
+    state->cwd_removed = removed_levels(here, &state->cwd);
+    RAW(SYS_close, here);
+    return state->cwd_removed ||
+           fail_number(FAILURE_SYSTEM, "The program's working directory has no name: error ", -length, ".");
+}
+
 bool process_save(void)
 {
     if (!process_may_be_saved())
@@ -173,12 +189,8 @@ bool process_save(void)
     RAW(SYS_umask, state->umask);
     state->dumpable = (uint32_t)RAW(SYS_prctl, PR_GET_DUMPABLE, 0, 0, 0, 0);
     settings_save(state);
-    char cwd[4096];
-    long length = RAW(SYS_getcwd, cwd, sizeof cwd);
-    if (length < 0)
-        return fail_number(FAILURE_SYSTEM, "The program's directory has no name: error ", -length,
-                           ". If it was removed, the program must change to another working directory.");
-    state->cwd = string_add(cwd);
+    if (!cwd_save(state))
+        return false;
     copy_octets(state->vdso_hash, ARENA->vdso_hash, sizeof state->vdso_hash);
     state->vdso_start = ARENA->vdso_start;
     state->vdso_end = ARENA->vdso_end;

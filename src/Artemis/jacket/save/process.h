@@ -37,6 +37,7 @@ struct process_state {
     int32_t memory_score;    /* oom_score_adj */
     uint32_t barriers;       /* of membarrier: which it has registered for */
     int32_t locked_memory;   /* mlockall */
+    uint32_t cwd_removed;    /* its removed_levels; cwd is its ancestor then */
     struct kernel_action actions[65];
     struct itimerval timers[3];
     struct rlimit limits[16];

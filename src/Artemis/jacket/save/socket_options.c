@@ -112,6 +112,11 @@ void socket_options_save(struct descriptor *descriptor)
         get(fd, IPPROTO_TCP, TCP_CONGESTION, options->congestion, sizeof options->congestion);
 }
 
+uint32_t saved_send_buffer(const struct descriptor *descriptor)
+{
+    return descriptor->options.numbers[INDEX_SEND_BUFFER];
+}
+
 static void give_buffer(int64_t fd, int name, uint32_t doubled)
 {
     uint32_t octets = doubled / 2;

@@ -17,6 +17,8 @@ struct socket_options {
 
 struct descriptor;
 void socket_options_save(struct descriptor *descriptor);
+/* As SO_SNDBUF reports it. */
+uint32_t saved_send_buffer(const struct descriptor *descriptor);
 /* Those without which it may not be bound to its address again. */
 void socket_options_before_bind(int64_t fd, const struct descriptor *descriptor);
 /* Of all sockets of the plan, when they stand at their numbers. */

@@ -46,6 +46,7 @@ static long listen_on(struct call *call)
     if (!jacket_is_on())
         return perform(call);
     ccr_guard_listening((int)call->argument[0]);
+    listening((int)call->argument[0]);
     long result = perform(call);
     ccr_guard_listening((int)call->argument[0]); /* an unbound socket has a port only now */
     return result;

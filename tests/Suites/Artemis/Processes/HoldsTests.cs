@@ -31,12 +31,11 @@ public sealed class HoldsTests
         "addresses peer-gone", "addresses waiting", "attributes mapped-lock", "attributes released-lock",
         "attributes lock-owner", "attributes memfd", "attributes time", "attributes pipe", "attributes deleted-watch",
         "attributes hints", "service no-forks", "service full", "service few", "service pidfd", "service async-io",
-        "ordinary expired", "ordinary removed", "ordinary key",
+        "ordinary expired", "ordinary removed", "ordinary key", "files folder",
     ];
 
     private static readonly Dictionary<string, string> Refused = new()
     {
-        ["files folder"] = "leads to what is not there any more",
         ["files namespace"] = "net:[",
         ["sockets nameless"] = "has lost that name",
         ["sockets unaccepted"] = "has connected to its own socket",

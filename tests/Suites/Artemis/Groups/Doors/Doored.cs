@@ -27,6 +27,9 @@ internal sealed class Doored : IAsyncDisposable
 
     internal GroupFolder Group { get; }
 
+    /// <summary>The program in groups/ that <see cref="StartAsync"/> runs.</summary>
+    internal string Script { get; init; } = "doors.py";
+
     /// <summary>Of the loopback, for a door that leads in.</summary>
     internal int Port { get; }
 
@@ -46,10 +49,10 @@ internal sealed class Doored : IAsyncDisposable
 
     internal long Newest => GroupReport.Read(Group).Checkpoints.SingleOrDefault(one => one.IsNext)?.Number ?? 0;
 
-    /// <summary>Runs groups/doors.py behind a door, and waits until it listens.</summary>
+    /// <summary>Runs the script behind a door, and waits until it listens.</summary>
     internal async Task StartAsync(params string[] options)
     {
-        string script = Path.Combine(AppContext.BaseDirectory, "programs", "doors.py");
+        string script = Path.Combine(AppContext.BaseDirectory, "programs", Script);
         Run(["--door", $"127.0.0.1:{Port}=p:80", .. options, "--", "/usr/bin/python3", script]);
         await UntilAsync(() => Said.Contains("listens", StringComparison.Ordinal), "the program listens");
     }
