@@ -62,6 +62,7 @@ public static class JacketFiles
         "restart", .. Common(group, launch.Library ?? new PinnedJacket(Library, Library)), "--monotonic-ns",
         launch.MonotonicNs.ToString(CultureInfo.InvariantCulture),
         .. launch.IsGroup ? ["--processes", "several"] : Array.Empty<string>(),
+        .. launch.HostName is { } name ? ["--host-name", name] : Array.Empty<string>(),
         .. launch.UsesRestorer ? ["--start", "restorer"] : Array.Empty<string>(),
     ];
 
@@ -76,7 +77,11 @@ public static class JacketFiles
 
     private static string[] NetworkOf(GroupSettings? settings) =>
         settings is { HasOwnNetwork: true }
-            ? ["--network", settings.Doors.Count > 0 ? "doors" : "own", "--part", $"{settings.OwnHost}"]
+            ? [
+                "--network", settings.Doors.Count > 0 ? "doors" : "own", "--part", $"{settings.OwnHost}",
+                .. settings.Doors.Where(door => !door.LeadsIn).SelectMany(
+                    door => (string[])["--outbound", $"{door.InnerPort},{door.Port},{door.Host}"]),
+            ]
             : [];
 
     internal static Process Start(string[] arguments, bool hasOwnStreams = false)
@@ -99,6 +104,9 @@ internal sealed record RestartLaunch(long Number, ulong MonotonicNs)
 {
     /// <summary>The library that the program had loaded then; null: the installed one.</summary>
     internal PinnedJacket? Library { get; init; }
+
+    /// <summary>The host name that the program had then, or null if the checkpoint lacks it.</summary>
+    internal string? HostName { get; init; }
 
     /// <summary>True for a checkpoint of several processes, which the library creates.</summary>
     internal bool IsGroup { get; init; }

@@ -109,6 +109,7 @@ internal sealed class ProgramRestart(
             {
                 Library = library,
                 IsGroup = restore.IsGroup,
+                HostName = ProcessResources.AllOf(head).Select(one => one.HostName).FirstOrDefault(one => one != ""),
                 UsesRestorer = manifest is not null,
             };
             Task<int> ended = await StartAsync(restore, launch, cancellation).ConfigureAwait(false);

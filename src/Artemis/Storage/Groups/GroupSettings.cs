@@ -127,7 +127,8 @@ public sealed record GroupSettings
         { Address: not null } when !Doors.Any(door => door.LeadsIn) =>
             "--address is for an inbound door. Specify one with --door.",
         _ when Doors.CountBy(door => (door.LeadsIn ? door.Host : "", door.LeadsIn ? door.Port : door.InnerPort))
-            .Any(same => same.Value > 1) => "Two doors cannot listen on the same address and port.",
+            .Any(same => same.Value > 1) =>
+            "Two doors cannot listen on the same address and port. Give each outbound door its own port in the group.",
         _ => null,
     };
 

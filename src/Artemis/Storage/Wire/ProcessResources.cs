@@ -40,6 +40,9 @@ internal enum LayoutField
 
     /// <summary>Absent in release 0.6.0 and earlier.</summary>
     InputState,
+
+    /// <summary>Absent in release 0.7.0 and earlier.</summary>
+    HostName,
 }
 
 /// <summary>Identifies a file's content on the machine that took a checkpoint.</summary>
@@ -80,6 +83,10 @@ internal sealed class ProcessResources
     internal SavedDescriptor[] Descriptors { get; }
 
     internal string WorkingDirectory => TextAt(View[Section.Process], this[LayoutField.Cwd]);
+
+    /// <summary>Empty for process 1, and if the jacket does not tell.</summary>
+    internal string HostName =>
+        _layout.Length > (int)LayoutField.HostName ? TextAt(View[Section.Process], this[LayoutField.HostName]) : "";
 
     internal ReadOnlySpan<byte> Limits => View[Section.Process].Slice(this[LayoutField.Limits], LimitsBytes);
 

@@ -13,6 +13,7 @@
 #include "ccr_guard.h"
 #include "notes.h"
 #include "outside.h"
+#include "routing.h"
 #include "socket_notes.h"
 
 #include <netinet/in.h>
@@ -177,7 +178,9 @@ static int connect_patiently(bool is_alias, int descriptor, const struct sockadd
 /* If it has come about while the program stood, a restart makes the socket connected, with no call that waits. */
 static int connect_guarded(bool is_alias, int descriptor, const struct sockaddr *address, socklen_t octets)
 {
+    struct sockaddr_storage room;
     struct watch watch = watch_begin();
+    address = routed(address, octets, &room);
     int result = connect_patiently(is_alias, descriptor, address, octets);
     bool is_begun = result == 0 || errno == EINPROGRESS || errno == EINTR;
     if (is_begun && jacket_is_on() && !ccr_guard_allows(descriptor, address, octets)) {

@@ -58,6 +58,9 @@ struct options {
                              is no time namespace, and reading the clock costs what it did */
     int64_t boottime_ns;
     int part_host; /* the last number of its address, where the group spans nodes; else 0 */
+    const char *host_name; /* that of the checkpoint, or NULL */
+    const char **outbound; /* the outbound doors */
+    size_t outbound_count;
     char **command;
 };
 
@@ -82,6 +85,11 @@ void record_inputs(const struct options *options);
 int hide_secrets(const struct options *options);
 int watch_secrets(const struct options *options);
 void hide_new_secrets(const struct options *options, int watch);
+
+/* host_names.c. The first needs the mount namespace, and may create a child. The second is like watch_secrets. */
+void set_up_host_names(const struct options *options);
+int watch_host_files(const struct options *options);
+void cover_new_host_files(const struct options *options, int watch);
 
 /* strays.c: closes what was handed on to it by mistake. */
 void close_strays(void);

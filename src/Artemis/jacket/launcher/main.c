@@ -3,6 +3,7 @@
  * jacket-run restart --socket PATH --member NAME --library PATH [--library-at PATH] --launch FILE
  *                    [--monotonic-ns N] [--boottime-ns N] [--processes several] [--start restorer] [--sandbox ROOT]
  * both:              [--network own|doors [--part HOST]] [--node DIRECTORY]
+ *                    [--host-name NAME] [--outbound INNER-PORT,PORT,HOST]...
  *
  * run: resolves COMMAND, refuses in words what the jacket cannot support, writes the launch record, and starts the
  * program under the jacket. restart: starts the recorded program the same way, told to the jacket as a restart.
@@ -24,7 +25,8 @@ static const char usage[] =
     " -- COMMAND ARGS\n"
     "  or: jacket-run restart --socket PATH --member NAME --library PATH [--library-at PATH] --launch FILE"
     " [--monotonic-ns N] [--boottime-ns N] [--processes several]\n"
-    "both: [--network own|doors [--part HOST]] [--node DIRECTORY]";
+    "both: [--network own|doors [--part HOST]] [--node DIRECTORY] [--host-name NAME]"
+    " [--outbound INNER-PORT,PORT,HOST]...";
 
 static int64_t number_of(const char *name, const char *text)
 {
@@ -50,6 +52,10 @@ static void take_option(struct options *options, const char *name, char *value)
         options->launch_file = value;
     else if (!strcmp(name, "--node"))
         options->node = value;
+    else if (!strcmp(name, "--host-name"))
+        options->host_name = value;
+    else if (!strcmp(name, "--outbound"))
+        options->outbound[options->outbound_count++] = value;
     else if (!strcmp(name, "--processes"))
         options->is_group = options->restart && !strcmp(value, "several");
     else if (!strcmp(name, "--network") && (!strcmp(value, "own") || !strcmp(value, "doors")))
@@ -75,6 +81,7 @@ static void parse(char **arguments, struct options *options)
     if (!*arguments || (strcmp(*arguments, "run") && strcmp(*arguments, "restart")))
         fail(EXIT_USAGE, "%s", usage);
     options->restart = !strcmp(*arguments++, "restart");
+    options->outbound = allocate(count_of(arguments) * sizeof *options->outbound);
     while (*arguments && strcmp(*arguments, "--")) {
         if (!arguments[1])
             fail(EXIT_USAGE, "%s needs a value. %s", *arguments, usage);

@@ -1,8 +1,8 @@
 /*
  * The program's own namespaces. Pid: after a restart it has the process id and thread ids of before, which locks and
  * programs remember. Mount: a /proc that shows those ids. Time, at a restart only: its monotonic clock goes on where
- * it was. Network, if asked for: see network.c. User: gives an ordinary user the right to make the others; ids are
- * mapped to themselves.
+ * it was. Network, if asked for: see network.c. Host name: see host_names.c. User: gives an ordinary user the right to
+ * make the others; ids are mapped to themselves.
  */
 #define _GNU_SOURCE
 #include "launcher.h"
@@ -134,26 +134,23 @@ static void mount_memory(const struct options *options, const char *name, const 
         fail(EXIT_KERNEL, "no tmpfs can be mounted at %s (%s). " IN_CONTAINER, path, strerror(errno));
 }
 
-/* The first child in a pid namespace is its process 1: so that one is made after the porter. */
 static void enter_network(const struct options *options)
 {
     set_up_network(options);
     if (options->part_host)
         link_to_parts(options);
     start_porter(options);
-    if (unshare(CLONE_NEWPID) != 0)
-        fail(EXIT_KERNEL, "the kernel makes no pid namespace: %s.", strerror(errno));
 }
 
 void enter_namespaces(const struct options *options)
 {
     int time = options->has_monotonic || options->has_boottime ? CLONE_NEWTIME : 0;
-    int wanted = (options->network ? CLONE_NEWNET : CLONE_NEWPID) | CLONE_NEWNS | time;
+    int wanted = (options->network ? CLONE_NEWNET : 0) | CLONE_NEWNS | time;
     uid_t uid = geteuid();
     gid_t gid = getegid();
     if (unshare(wanted) != 0) {
         if (errno != EPERM)
-            fail(EXIT_KERNEL, "the kernel makes no pid, mount and time namespaces: %s.", strerror(errno));
+            fail(EXIT_KERNEL, "the kernel makes no mount, time and network namespaces: %s.", strerror(errno));
         if (unshare(CLONE_NEWUSER | wanted) != 0) {
             int error = errno;
             refuse_by_setting(error);
@@ -180,8 +177,11 @@ void enter_namespaces(const struct options *options)
         && mount(options->library, options->library_at, NULL, MS_BIND, NULL) != 0)
         fail(EXIT_KERNEL, "the jacket's library %s cannot be mounted at %s: %s.", options->library,
              options->library_at, strerror(errno));
+    set_up_host_names(options);
     if (options->network)
         enter_network(options);
+    if (unshare(CLONE_NEWPID) != 0) /* last, because the next child is its process 1 */
+        fail(EXIT_KERNEL, "the kernel makes no pid namespace: %s.", strerror(errno));
 }
 
 /*

@@ -60,6 +60,7 @@ int pass_signals_on(const struct options *options, int channel, int signals)
         {.fd = watch_secrets(options), .events = POLLIN},
         {.fd = input_events(), .events = POLLIN},
         {.fd = input_reads(), .events = POLLIN},
+        {.fd = watch_host_files(options), .events = POLLIN},
     };
     for (;;) {
         struct notice notice;
@@ -76,6 +77,8 @@ int pass_signals_on(const struct options *options, int channel, int signals)
             tell_signal(channel, signals);
         if (waits[2].revents)
             hide_new_secrets(options, waits[2].fd);
+        if (waits[5].revents)
+            cover_new_host_files(options, waits[5].fd);
     }
 }
 

@@ -1,6 +1,7 @@
 #define _GNU_SOURCE
 #include "restore_messages.h"
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include "common.h"
 #include "descriptor_kinds.h"

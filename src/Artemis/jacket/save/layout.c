@@ -46,6 +46,7 @@ static const uint16_t layout[] = {
     OF_DESCRIPTOR(input),
     OF_DESCRIPTOR(values[1]),
     OF_DESCRIPTOR(input_state),
+    offsetof(struct process_state, host_name),
 };
 
 void layout_save(void)

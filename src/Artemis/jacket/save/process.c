@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/utsname.h>
 #include "arena.h"
 #include "ccr_guard.h"
 #include "common.h"
@@ -191,6 +192,9 @@ bool process_save(void)
     settings_save(state);
     if (!cwd_save(state))
         return false;
+    struct utsname system = {0};
+    RAW(SYS_uname, &system);
+    state->host_name = string_add(system.nodename);
     copy_octets(state->vdso_hash, ARENA->vdso_hash, sizeof state->vdso_hash);
     state->vdso_start = ARENA->vdso_start;
     state->vdso_end = ARENA->vdso_end;

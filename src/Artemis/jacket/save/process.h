@@ -42,6 +42,7 @@ struct process_state {
     struct itimerval timers[3];
     struct rlimit limits[16];
     struct cpu_time cpu_time, children_cpu_time;
+    uint32_t host_name;      /* in SECTION_STRINGS */
 };
 
 /* Asked before anybody is stopped, and again when all stand. */

@@ -6,6 +6,7 @@
 #include "ccr_guard.h"
 #include "outside.h"
 #include "presence.h"
+#include "routing.h"
 #include "shared_with_traps.h"
 #include "socket_notes.h"
 #include "text.h"
@@ -32,6 +33,8 @@ static long connect_socket(struct call *call)
 {
     int fd = (int)call->argument[0];
     uint64_t generation = jacket_generation();
+    struct sockaddr_storage room;
+    call->argument[1] = (long)routed((const struct sockaddr *)call->argument[1], (socklen_t)call->argument[2], &room);
     long result = perform(call);
     if ((result == 0 || result == -EINPROGRESS || result == -EINTR) && jacket_is_on() &&
         !ccr_guard_allows(fd, (const struct sockaddr *)call->argument[1], (socklen_t)call->argument[2])) {

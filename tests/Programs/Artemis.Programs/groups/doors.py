@@ -3,7 +3,10 @@ import hashlib
 import os
 import socket
 import socketserver
+import ssl
 import sys
+import urllib.error
+import urllib.request
 
 PORT, OUTWARD_PORT = 80, 81
 
@@ -50,6 +53,19 @@ class Handler(socketserver.StreamRequestHandler):
     def call(self, port: str) -> None:
         with socket.socket() as past:
             self.wfile.write(f"{os.strerror(past.connect_ex(('127.0.0.1', int(port))))}\n".encode())
+
+    def name(self) -> None:
+        self.wfile.write(f"{socket.gethostname()} {socket.gethostbyname(socket.gethostname())}\n".encode())
+
+    def fetch(self, url: str) -> None:
+        """Trusts the certificate in the file "trusted"."""
+        try:
+            context = ssl.create_default_context(cafile="trusted")
+            with urllib.request.build_opener(urllib.request.ProxyHandler({}),
+                                             urllib.request.HTTPSHandler(context=context)).open(url) as response:
+                self.wfile.write(response.read())
+        except urllib.error.URLError as error:
+            self.wfile.write(type(error.reason).__name__.encode())
 
     def end(self) -> None:
         self.wfile.write(b"bye\n")

@@ -30,6 +30,9 @@ internal sealed class Doored : IAsyncDisposable
     /// <summary>The program in groups/ that <see cref="StartAsync"/> runs.</summary>
     internal string Script { get; init; } = "doors.py";
 
+    /// <summary>Words before each command, which may give it the namespaces of another machine.</summary>
+    internal string[] Wrapper { get; set; } = [];
+
     /// <summary>Of the loopback, for a door that leads in.</summary>
     internal int Port { get; }
 
@@ -114,7 +117,8 @@ internal sealed class Doored : IAsyncDisposable
         using Process process = Shell.Start(
         [
             // Under nohup the program would inherit that SIGHUP is ignored.
-            .. user, "env", "--default-signal=HUP", "-C", Work.Folder, $"HOME={Work.Folder}", $"DOTNET_ROOT={dotnet}",
+            .. Wrapper, .. user, "env", "--default-signal=HUP", "-C", Work.Folder, $"HOME={Work.Folder}",
+            $"DOTNET_ROOT={dotnet}",
             Path.Combine(AppContext.BaseDirectory, "ccrctl"), "artemis", words[0], "--dir", ".", .. words[1..],
         ]);
         process.OutputDataReceived += Note;
