@@ -1,6 +1,6 @@
 /*
- * load FILE ...: reads files into memory that was never touched, as fast as can be: in huge pages, with a thread for
- * each processor. Prints the nanoseconds that it took.
+ * load FILE ...: reads files into memory that was never touched, with a thread for each processor. The pages are small,
+ * like those of resident.c. Prints the nanoseconds that it took.
  */
 #define _GNU_SOURCE
 #include <fcntl.h>
@@ -62,7 +62,7 @@ static void load(const char *path, long threads)
     if (memory == MAP_FAILED) {
         fail("mmap");
     }
-    madvise(memory, length + 1, MADV_HUGEPAGE);
+    madvise(memory, length + 1, MADV_NOHUGEPAGE);
     for (long i = 1; i < threads; i++) {
         pthread_create(&helpers[i], NULL, work, NULL);
     }

@@ -38,6 +38,9 @@ internal sealed class Cluster : IDisposable
     /// <summary>Another time for the primary, such as "5min".</summary>
     internal string? AloneAfter { get; set; }
 
+    /// <summary>Further options of "artemis backup".</summary>
+    internal string[] BackupOptions { get; set; } = [];
+
     internal WorldMachine Primary { get; private set; }
 
     internal WorldMachine Backup { get; private set; }
@@ -128,7 +131,8 @@ internal sealed class Cluster : IDisposable
         DateTime before = File.GetLastWriteTimeUtc(noted);
         string[] primary = Backup.TakesPrimary ? ["--primary", Primary.Name] : [];
         Task<int> serving = _serving[Backup] = Backup.ArtemisAsync(
-            "backup", [.. primary, "--listen", $"{Backup.Address}:7403", "--take-over", SilenceWord]);
+            "backup",
+            [.. primary, "--listen", $"{Backup.Address}:7403", "--take-over", SilenceWord, .. BackupOptions]);
         return UntilAsync(
             () => File.GetLastWriteTimeUtc(noted) > before
                 || (serving.IsCompleted ? throw new DemoFailedException($"The backup has ended.\n{Said}") : false),

@@ -43,7 +43,11 @@ internal sealed class WorldMachine(World world, string name, int number) : IDisp
     internal string[] Ccrctl { get; set; } = ServiceProcess.CommandOf("ccrctl");
 
     /// <summary>False with the ccrctl of an earlier release, whose backup has no option --primary.</summary>
-    internal bool TakesPrimary => Ccrctl[^1] == ServiceProcess.CommandOf("ccrctl")[^1];
+    internal bool TakesPrimary
+    {
+        get => field && Ccrctl[^1] == ServiceProcess.CommandOf("ccrctl")[^1];
+        set;
+    } = true;
 
     /// <summary>More arguments of its manager and its Location Server.</summary>
     internal string[] Arguments { get; set; } = [];

@@ -60,7 +60,7 @@ internal sealed class DoorService : IDisposable
         _ = Libc.setsid(); // the keys of the terminal are for the program
         Directory.SetCurrentDirectory("/");
         using DoorService door = new(folder);
-        _ = Task.Run(() => JitWarmup.Compile(ProcessTypes, cancellation), cancellation);
+        _ = Task.Run(() => WarmUp(folder, cancellation), cancellation);
         while (!cancellation.IsCancellationRequested && door.IsNeeded())
         {
             door.RunOnce();
@@ -75,6 +75,16 @@ internal sealed class DoorService : IDisposable
         _network.Dispose();
         _control.Dispose();
         _poller.Dispose();
+    }
+
+    /// <summary>On a backup, the door opens much later, while clients wait.</summary>
+    private static void WarmUp(GroupFolder folder, CancellationToken cancellation)
+    {
+        JitWarmup.Compile(ProcessTypes, cancellation);
+        if (GroupSettings.Read(folder)?.Address is { } address)
+        {
+            ServiceAddress.Parse(address).Look();
+        }
     }
 
     private bool IsNeeded()

@@ -62,6 +62,15 @@ internal sealed class ServiceAddress
             : null;
     }
 
+    /// <summary>Changes nothing, but loads and compiles most of what <see cref="Take"/> needs.</summary>
+    internal void Look()
+    {
+        if ((_interface = FindInterface()) is not null)
+        {
+            Ip("show", []);
+        }
+    }
+
     /// <exception cref="IOException">This machine cannot have it.</exception>
     internal ServiceAddress Take()
     {

@@ -63,7 +63,9 @@ public sealed class CheckpointServer : IAsyncDisposable
             options, store, "artemis", _home?.Addresses ?? [], branches, isPart ? null : _status);
         _trials = options.Settings.Backup is null ? new TrialScheduler(options, store) : null;
         PrimaryChecks checks = new(this, _taker, scheduler, _pipeline, _backup, wanted);
-        _status.Start(empty => checks.Run(empty, _trials?.Report), own => _backup?.WithBackup(own) ?? own);
+        _status.Start(
+            empty => checks.Run(empty, _trials?.Report) with { IsSwitchingOver = _backup?.IsSwitchingOver == true },
+            own => _backup?.WithBackup(own) ?? own);
         _jackets.ReconnectSurvivor();
         _scheduling = Task.Run(() => scheduler.RunAsync(_pipeline, _stopping.Token));
         _backup?.Start(

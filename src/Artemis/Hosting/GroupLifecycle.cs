@@ -87,6 +87,12 @@ internal sealed class GroupLifecycle(
     internal Task<string> SwitchOverAsync() => InTurnAsync(async () =>
     {
         await AwaitBackupAsync().ConfigureAwait(false);
+        if (await backup!.WarmUpAsync().ConfigureAwait(false))
+        {
+            await final.TakeAsync(static () => false, _ended.Task).ConfigureAwait(false); // this node's rehearsal
+            await AwaitBackupAsync().ConfigureAwait(false);
+        }
+
         long number = await final.TakeAsync(() => backup!.IsPaired, _ended.Task).ConfigureAwait(false)
             ?? throw NotTaken();
         return (await EndAsync(ProgramEnd.SwitchedOver).ConfigureAwait(false)).IsTakenOver

@@ -66,6 +66,8 @@
 #define PLAN_TRIAL 0x100u
 /* There too: a single process waits for RESUME after RESTORED, as process 1 does. */
 #define PLAN_WAITS 0x200u
+/* The plan's SECTION_DIRTY has the hash of each page that is not zero, in the order of the extents. */
+#define PLAN_VERIFIES 0x400u
 
 /* What a command that has joined the group was given as 0, 1 and 2. */
 struct joined_streams {

@@ -7,6 +7,7 @@ namespace Ccr.Artemis;
 internal sealed class HeadEditor(bool isTrial)
 {
     private const PrepareFlags PlanTrial = (PrepareFlags)0x100, PlanWaits = (PrepareFlags)0x200;
+    private const PrepareFlags PlanVerifies = (PrepareFlags)0x400;
 
     private static readonly string[] SandboxDevices =
         ["/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom"];
@@ -15,6 +16,12 @@ internal sealed class HeadEditor(bool isTrial)
 
     /// <summary>Whether a single process runs only when the participants know that it is restored.</summary>
     internal bool Waits { get; init; }
+
+    /// <summary>Whether each process verifies its pages while it loads them.</summary>
+    internal bool Verifies { get; init; }
+
+    /// <summary>Whether the plan of an edited header needs the hashes of its pages.</summary>
+    internal static bool NeedsHashes(SlabView edited) => edited.Head.Flags.HasFlag(PlanVerifies);
 
     /// <summary>Names the path of a file. The jacket compares that file's size and time when it maps it.</summary>
     /// <param name="file">What the checkpoint calls it.</param>
@@ -58,6 +65,7 @@ internal sealed class HeadEditor(bool isTrial)
         head.Sections[(int)Section.Strings] = new() { Offset = (ulong)bytes.Length, Length = (ulong)strings.Length };
         head.HeadLength = (ulong)(bytes.Length + strings.Length);
         head.Flags |= isTrial ? PlanTrial : Waits ? PlanWaits : PrepareFlags.None;
+        head.Flags |= Verifies ? PlanVerifies : PrepareFlags.None;
         MemoryMarshal.Write(bytes, head);
         return [.. bytes, .. strings.ToArray()];
     }

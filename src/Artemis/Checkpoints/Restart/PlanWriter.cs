@@ -60,7 +60,8 @@ internal static class PlanWriter
         Dictionary<long, uint> indexes = [];
         List<SourceBody> sources = [];
         SlabHead laid = view.Head;
-        laid.Sections[(int)Section.Extents] = WriteExtents(plan, WriteEdited(plan, pages, edits), file =>
+        pages = WriteEdited(plan, pages, edits);
+        laid.Sections[(int)Section.Extents] = WriteExtents(plan, pages, file =>
         {
             if (!indexes.TryGetValue(file, out uint index))
             {
@@ -78,6 +79,7 @@ internal static class PlanWriter
                 laid.Sections[(int)i] = WriteSection(plan, i switch
                 {
                     Section.Process => ProcessOf(view),
+                    Section.Dirty when HeadEditor.NeedsHashes(view) => HashesOf(pages),
                     Section.Strings => strings.ToArray(),
                     Section.Regions => MemoryMarshal.AsBytes(regions.AsSpan()),
                     Section.Captures => MemoryMarshal.AsBytes(captures.AsSpan()),
@@ -147,12 +149,28 @@ internal static class PlanWriter
                 all.AddRange(pages.Slice(next, pages[next].Address == address ? 0 : 1));
             }
 
-            all.Add(new PageEntry(address, default, new PagePlace(InPlan, plan.Position)));
+            all.Add(new PageEntry(address, PageHash.Of(page), new PagePlace(InPlan, plan.Position)));
             plan.Write(page);
         }
 
         all.AddRange(pages[next..]);
         return CollectionsMarshal.AsSpan(all);
+    }
+
+    /// <summary>Of the pages that are not all zeros.</summary>
+    private static ReadOnlySpan<byte> HashesOf(ReadOnlySpan<PageEntry> pages)
+    {
+        UInt128[] hashes = new UInt128[pages.Length];
+        int count = 0;
+        foreach (ref readonly PageEntry entry in pages)
+        {
+            if (!entry.Place.IsZero)
+            {
+                hashes[count++] = entry.Hash;
+            }
+        }
+
+        return MemoryMarshal.AsBytes(hashes.AsSpan(0, count));
     }
 
     private static SectionEntry WriteSection(FileStream plan, ReadOnlySpan<byte> section)

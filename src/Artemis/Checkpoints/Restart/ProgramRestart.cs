@@ -1,3 +1,5 @@
+using System.Runtime.Intrinsics.X86;
+using Ccr.Artemis.Storage.Files;
 using Ccr.Common.Time;
 using Ccr.Protocol;
 using Ccr.Protocol.Names;
@@ -31,6 +33,9 @@ internal sealed record RestartRequest
 
     public bool RefusesLoss => !AcceptsLoss && !IsTakeOver;
 
+    /// <summary>The copies of files that this node has made as the backup, or null.</summary>
+    internal StandbyFiles? Standby { get; init; }
+
     /// <summary>Whether the program has not run since its last checkpoint.</summary>
     internal bool WasStopped { get; init; }
 
@@ -60,8 +65,8 @@ internal sealed record RestartRequest
 internal sealed record RestartReport(long Number, long Pages, int Files, Task<int> Ended);
 
 /// <summary>
-/// One restart, run by <c>CheckpointServer.RestartAsync</c>. It resolves in-doubt checkpoints, chooses one, verifies
-/// every page before it changes anything, restores files, writes the plans, and launches the program.
+/// One restart, run by <c>CheckpointServer.RestartAsync</c>. It resolves in-doubt checkpoints, chooses one, restores
+/// files, writes the plans, and launches the program. Every page is verified before the program runs.
 /// </summary>
 internal sealed class ProgramRestart(
     CheckpointServerOptions options, GroupStore store, JacketListener jackets, RestartRequest request)
@@ -84,16 +89,20 @@ internal sealed class ProgramRestart(
             CheckpointImage image = store.Segments.ImageOf(number);
             ReadOnlyMemory<PageEntry> pages = image.Pages.InOrder();
             byte[] head = store.Segments.Of(number)!.ReadMetadata().Head;
-            Check(number, image, pages, cancellation);
+            bool verifiesLater = MayVerifyWhileLoading(image, head);
+            if (!verifiesLater)
+            {
+                Check(number, image, pages, cancellation);
+            }
+
             ProcessorCheck.Run(head, image, store.Segments, request.Processor);
             RestartLosses losses = new(options, request);
             losses.Check(image, store.Segments, head);
             PinnedJacket? library = LibraryRestore.PutBack(options.Folder, number, image, store.Segments, head);
-            HeadEditor editor = new(isTrial: false) { Waits = options.HasOutboundDoor };
+            HeadEditor editor = new(isTrial: false) { Waits = options.HasOutboundDoor, Verifies = verifiesLater };
             FileManifest? manifest = FileManifest.Of(image, store.Segments);
-            Dictionary<int, string> files = request.RestoresFiles
-                ? new RestartFiles(options, store, losses, request.Notices).Run(image, head, manifest)
-                : [];
+            RestartFiles restartFiles = new(options, store, losses, request.Notices, request.Standby);
+            Dictionary<int, string> files = request.RestoresFiles ? restartFiles.Run(image, head, manifest) : [];
             if (manifest is not null)
             {
                 ManifestRestore.ProvideFiles(manifest, new(options.Folder, store.Segments), editor, request.Notices);
@@ -112,9 +121,10 @@ internal sealed class ProgramRestart(
                 HostName = ProcessResources.AllOf(head).Select(one => one.HostName).FirstOrDefault(one => one != ""),
                 UsesRestorer = manifest is not null,
             };
+            int fileCount = image.Files.Values.Count(file => file.IsOrdinary);
+            RestoredFiles.NoteIn(image, restartFiles.Restored);
             Task<int> ended = await StartAsync(restore, launch, cancellation).ConfigureAwait(false);
-            return new RestartReport(
-                number, pages.Length, image.Files.Values.Count(file => file.IsOrdinary), ended);
+            return new RestartReport(number, pages.Length, fileCount, ended);
         }
         catch (Exception e) when (e is IOException or InvalidDataException)
         {
@@ -167,6 +177,16 @@ internal sealed class ProgramRestart(
             : $" Other checkpoints can be chosen with --at: {string.Join(", ", others)}.";
     }
 
+    /// <summary>
+    /// A damaged checkpoint must not cost the files that the program has left here. So they are touched only after a
+    /// pass over all pages. A backup has no such files, and has verified each page on its arrival.
+    /// </summary>
+    private bool MayVerifyWhileLoading(CheckpointImage image, byte[] head) => Aes.IsSupported
+        && ProcessResources.AllOf(head) is [{ VerifiesPages: true }, ..]
+        && (request.IsTakeOver
+            || (options.Settings.Files.Count == 0 && !image.Files.Values.Any(file => file.IsOrdinary)
+                && options.Folder.UndoLog.Since(0).Count == 0));
+
     private void Check(
         long number, CheckpointImage image, ReadOnlyMemory<PageEntry> pages, CancellationToken cancellation)
     {
@@ -214,7 +234,15 @@ internal sealed class ProgramRestart(
                 $"The program exited with {await ended.ConfigureAwait(false)} before it was restored.");
         }
 
-        await restore.Restored.Task.ConfigureAwait(false);
+        try
+        {
+            await restore.Restored.Task.ConfigureAwait(false);
+        }
+        catch (CheckpointFailedException failed)
+        {
+            throw new IOException(failed.Message, failed); // the message then names the other checkpoints
+        }
+
         store.Append(new RestartedFrom(launch.Number, last));
         options.Folder.NoteEnded(false);
         if (Directory.Exists(options.Folder.Unlinked))

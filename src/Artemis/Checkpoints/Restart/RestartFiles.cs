@@ -1,13 +1,17 @@
 using Ccr.Artemis.Storage;
+using Ccr.Artemis.Storage.Files;
 using Microsoft.Extensions.Logging;
 
 namespace Ccr.Artemis;
 
 /// <summary>The step of a <see cref="ProgramRestart"/> that restores the files which the program has changed.</summary>
 internal sealed class RestartFiles(
-    CheckpointServerOptions options, GroupStore store, RestartLosses losses, ILogger notices)
+    CheckpointServerOptions options, GroupStore store, RestartLosses losses, ILogger notices, StandbyFiles? standby)
 {
     private const int ToldMax = 5;
+
+    /// <summary>The files that come from standby copies, for <see cref="RestoredFiles"/>.</summary>
+    internal List<(FileImage File, FileState State)> Restored { get; } = [];
 
     /// <summary>First names and files that were closed, then those that the checkpoint holds.</summary>
     internal Dictionary<int, string> Run(CheckpointImage whole, byte[] head, FileManifest? manifest)
@@ -38,7 +42,7 @@ internal sealed class RestartFiles(
         Dictionary<int, string> files = FileRestore.All(
             image, store.Segments, options.Folder.Unlinked,
             [.. new SlabView(head).Captures.ToArray().Select(capture => capture.MtimeNs)],
-            path => !options.Settings.Files.Any(root => SystemPaths.IsIn(path, root)));
+            path => !options.Settings.Files.Any(root => SystemPaths.IsIn(path, root)), standby);
         if (metadata is not null)
         {
             // A directory that the image no longer has is reserved here.
@@ -52,6 +56,15 @@ internal sealed class RestartFiles(
         DirectoryStructure.GiveRights(image);
         options.Folder.UndoLog.ForgetSince(sinceNs);
         outside.Finish();
+        foreach (FileImage file in image.Files.Values)
+        {
+            if (standby?.HasPlaced(file) == true
+                && FileState.Under(file.Version.Path) is { IsPlain: true } state && state.Size == file.Version.Size)
+            {
+                Restored.Add((file, state));
+            }
+        }
+
         return files;
     }
 
@@ -108,7 +121,7 @@ internal sealed class RestartFiles(
     }
 
     /// <summary>Other programs may append to the same log. An old jacket does not say which files are logs.</summary>
-    private static void KeepAppended(
+    private void KeepAppended(
         CheckpointImage image, List<ProcessResources> processes, OutsideRestore outside, DisplacedFiles displaced)
     {
         HashSet<FileKey> logs = [.. processes.SelectMany(one => one.Descriptors).Where(one => one.IsAppendedTo)
@@ -118,7 +131,8 @@ internal sealed class RestartFiles(
         {
             if (logs.Contains(file.Version.Key) || outside.Has(file.Version.Path))
             {
-                displaced.KeepEnd(file.Version.Path, FileRestore.FirstDifference(file));
+                displaced.KeepEnd(
+                    file.Version.Path, standby?.FirstDifference(file) ?? FileRestore.FirstDifference(file));
             }
             else if (processes.Count == 0 || file.Version.Capture == 0)
             {

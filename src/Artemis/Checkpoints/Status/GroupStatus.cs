@@ -18,6 +18,14 @@ internal sealed record GroupStatus(
     /// <summary>A server that has not confirmed its status for this long is stopped or hangs.</summary>
     private static readonly TimeSpan Stale = TimeSpan.FromSeconds(5);
 
+    /// <summary>From a primary: it waits for the backup to get ready for a switchover.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsSwitchingOver { get; init; }
+
+    /// <summary>From a backup: it would get ready for a switchover if it were asked, or is doing so.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsCold { get; init; }
+
     internal bool IsProtected => Problems.Count == 0;
 
     internal string Why => string.Join(' ', Problems.Select(one => one.Text));

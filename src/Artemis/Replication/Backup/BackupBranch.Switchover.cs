@@ -1,4 +1,5 @@
 using Ccr.Artemis.Storage;
+using Ccr.Common.Time;
 using Ccr.Protocol.Messages;
 using Microsoft.Extensions.Logging;
 
@@ -9,6 +10,13 @@ internal sealed partial class BackupBranch
 {
     private static readonly TimeSpan SwitchoverTimeout = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan DoorOpening = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan WarmUpTimeout = TimeSpan.FromSeconds(60);
+
+    /// <summary>After a take-over, the clients that have waited come before the new backup.</summary>
+    private static readonly TimeSpan ClientsFirst = TimeSpan.FromSeconds(1);
+
+    /// <summary>Whether this node waits for the backup to get ready for a switchover.</summary>
+    internal bool IsSwitchingOver { get; private set; }
 
     /// <summary>Whether each checkpoint commits on the backup too.</summary>
     internal bool IsPaired => Now is not null;
@@ -64,6 +72,17 @@ internal sealed partial class BackupBranch
         own, $"the backup {_options.Settings.Backup}",
         new(StatusProblem.Backup, $"The backup {_options.Settings.Backup} "
             + (_sender.IsConnected ? "does not respond, or is of an earlier release." : "is unreachable.")));
+
+    /// <summary>Lets the backup get ready while the program still runs. False if it had nothing to do.</summary>
+    internal async Task<bool> WarmUpAsync()
+    {
+        bool isCold = IsSwitchingOver = _sender.Partner.Current is { IsCold: true };
+        await Poll.UntilAsync(
+            () => !isCold || !IsPaired || _sender.Partner.Current is { IsCold: false }, WarmUpTimeout,
+            StatusPublisher.Interval / 10, _options.Time, CancellationToken.None).ConfigureAwait(false);
+        IsSwitchingOver = false;
+        return isCold;
+    }
 
     /// <summary>What speaks against a switchover. An old jacket does not, because an upgrade needs one.</summary>
     internal StatusProblem[] Obstacles() =>

@@ -90,7 +90,8 @@ internal sealed partial class BackupBranch : ICheckpointParticipant, IAsyncDispo
                 await YieldToNewerBackupAsync(_primary, notices, cancellation).ConfigureAwait(false);
             }
 
-            _pairing = Task.Run(() => KeepPairedAsync(_primary), CancellationToken.None);
+            TimeSpan delay = restart is { IsTakeOver: true } && !IsPaired ? ClientsFirst : TimeSpan.Zero;
+            _pairing = Task.Run(() => KeepPairedAsync(_primary, delay), CancellationToken.None);
             _probing = Task.Run(() => _primary.ProbeAsync(_wanted, _stopping.Token), CancellationToken.None);
         }
     }
@@ -283,9 +284,10 @@ internal sealed partial class BackupBranch : ICheckpointParticipant, IAsyncDispo
         }
     }
 
-    private async Task KeepPairedAsync(PrimaryPairing primary)
+    private async Task KeepPairedAsync(PrimaryPairing primary, TimeSpan delay)
     {
-        while (true)
+        await Task.Delay(delay, _options.Time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        while (!_stopping.IsCancellationRequested)
         {
             try
             {

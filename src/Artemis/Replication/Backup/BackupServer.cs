@@ -1,3 +1,5 @@
+using Ccr.Artemis.Replication.Backup;
+using Ccr.Artemis.Storage.Files;
 using Ccr.Client;
 using Ccr.Transport;
 
@@ -28,6 +30,8 @@ internal sealed class BackupServer : IAsyncDisposable
     private readonly CancellationTokenSource _stopping = new();
     private Task _preparing = Task.CompletedTask;
     private Task? _keepingDoor;
+    private WarmStandby? _standby;
+    private Task _warming = Task.CompletedTask;
     private int _disposed;
 
     private BackupServer(
@@ -106,6 +110,13 @@ internal sealed class BackupServer : IAsyncDisposable
             _preparing = PrepareAsync(_preparing, _options with { Settings = settings, DoorCommand = doorCommand });
     }
 
+    /// <summary>Prepares for a take-over until this server is disposed of: see <see cref="WarmStandby"/>.</summary>
+    internal void KeepWarm(StandbyFiles files, Func<GroupSettings, CancellationToken, Task> rehearse)
+    {
+        _standby = new WarmStandby(_options, Store, files, rehearse);
+        _warming = _standby.RunAsync(_stopping.Token);
+    }
+
     /// <summary>Starts the backup of a group.</summary>
     /// <param name="options">The group, and the backup's node.</param>
     /// <param name="listen">The "ADDRESS:PORT" that receives checkpoints. Port 0 means any free port.</param>
@@ -151,7 +162,7 @@ internal sealed class BackupServer : IAsyncDisposable
         await _dispatcher.StopAsync().ConfigureAwait(false);
         await _listener.DisposeAsync().ConfigureAwait(false);
         await _stopping.CancelAsync().ConfigureAwait(false);
-        await Task.WhenAll(_preparing, _probing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(_preparing, _probing, _warming).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _failover.DisposeAsync().ConfigureAwait(false);
         await (_keepingDoor ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _stopping.Dispose();
@@ -170,8 +181,14 @@ internal sealed class BackupServer : IAsyncDisposable
         bool isCurrent = _handler.Partner.Current?.Has(StatusProblem.NoCheckpoint) == false;
         bool isAutomatic = _handler.Learnt is not null
             && (pairing is not null || HasFence || !Store.Read(state => state.Candidates.Any()));
+        if (_handler.Partner.Current is { IsSwitchingOver: true })
+        {
+            _standby?.Ask();
+        }
+
         return empty with
         {
+            IsCold = _standby?.IsCold == true,
             Problems =
             [
                 .. _dispatcher.Problems(), .. ofPairing.OfType<StatusProblem>(),

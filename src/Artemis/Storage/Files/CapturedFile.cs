@@ -41,6 +41,14 @@ internal sealed class CapturedFile
             }
         }
 
-        return Version with { Changed = [.. changed] };
+        FileVersion version = Version with { Changed = [.. changed] };
+        if (before is not { HasNewKey: true })
+        {
+            return version;
+        }
+
+        PageEntry[] all = CheckpointImage.Laid(before, version).Blocks.InOrder().ToArray();
+        draft.RequireBodies(all);
+        return version with { Changed = all };
     }
 }

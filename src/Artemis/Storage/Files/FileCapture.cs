@@ -12,7 +12,7 @@ internal static class FileCapture
     /// A file that changed so shortly before it was read may have changed again within the same tick of the kernel's
     /// clock: its time of change says nothing.
     /// </summary>
-    private const long RacyNs = 50_000_000;
+    internal const long RacyNs = 50_000_000;
 
     /// <summary>The clock by which the kernel dates changes.</summary>
     internal static long NowNs => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() * 1_000_000;

@@ -1,3 +1,4 @@
+using Ccr.Artemis.Storage.Files;
 using Ccr.Protocol;
 using Microsoft.Win32.SafeHandles;
 
@@ -6,8 +7,7 @@ namespace Ccr.Artemis;
 /// <summary>Restores the content of a checkpoint's files, before a restart launches the program.</summary>
 internal static class FileRestore
 {
-    private const int Page = JacketProtocol.PageBytes;
-    private const int PermissionBits = 0xFFF;
+    internal const int PermissionBits = 0xFFF;
 
     /// <summary>Restores all files of an image; tells where each capture of the head is to be opened now.</summary>
     /// <param name="image">The checkpoint.</param>
@@ -15,9 +15,10 @@ internal static class FileRestore
     /// <param name="folder">For files that have no name any more.</param>
     /// <param name="writtenNs">When the captures of the head were written last, in their order.</param>
     /// <param name="needsFlush">True for a path that later checkpoints may lack, once the program closes it.</param>
+    /// <param name="standby">The copies that this node has made as the backup.</param>
     internal static Dictionary<int, string> All(
         CheckpointImage image, SegmentStore segments, string folder, IReadOnlyList<long>? writtenNs = null,
-        Func<string, bool>? needsFlush = null)
+        Func<string, bool>? needsFlush = null, StandbyFiles? standby = null)
     {
         Dictionary<int, string> paths = [];
         foreach (FileImage file in image.Files.Values.Where(file => file.IsOrdinary))
@@ -30,7 +31,8 @@ internal static class FileRestore
                 File.Delete(path);
             }
 
-            One(file, segments, path, version.Capture > 0 ? writtenNs?[version.Capture - 1] : null);
+            long? written = version.Capture > 0 ? writtenNs?[version.Capture - 1] : null;
+            One(file, segments, path, written, standby?.TryPlace(file), CancellationToken.None);
             if (version is { Capture: > 0, Flags: var flags } && !flags.HasFlag(CaptureFlags.Unlinked)
                 && needsFlush?.Invoke(path) == true)
             {
@@ -80,7 +82,7 @@ internal static class FileRestore
         NamedFiles.MakeFolders(SystemPaths.ParentOf(path));
         try
         {
-            One(image, segments, fresh, writtenNs, cancellation);
+            One(image, segments, fresh, writtenNs, null, cancellation);
             if (!NamedFiles.TryRename(fresh, path))
             {
                 throw Libc.Error($"'{path}' cannot be restored", Libc.LastError);
@@ -93,87 +95,18 @@ internal static class FileRestore
         }
     }
 
-    /// <summary>Rewrites the blocks that differ, and sets the length; holes stay holes.</summary>
     private static void One(
-        FileImage image, SegmentStore segments, string path, long? writtenNs, CancellationToken cancellation = default)
+        FileImage image, SegmentStore segments, string path, long? writtenNs, ReadOnlyMemory<PageEntry>? known,
+        CancellationToken cancellation)
     {
         FileVersion version = image.Version;
         using SafeFileHandle file = Open(path, version.Mode);
-        bool isChanged = RandomAccess.GetLength(file) != version.Size;
-        RandomAccess.SetLength(file, version.Size);
-        PageEntry[] bodies = [.. image.Blocks.InOrder().ToArray().Where(block => !block.Place.IsZero)];
-        isChanged |= Empty(file, version.Size, bodies);
-        byte[] now = new byte[Page];
-        byte[] then = new byte[Page];
-        foreach (PageEntry body in bodies)
-        {
-            cancellation.ThrowIfCancellationRequested();
-            long offset = (long)body.Address;
-            int length = (int)Math.Min(Page, version.Size - offset);
-            now.AsSpan(FileRanges.Fill(file, now.AsSpan(0, length), offset)).Clear();
-            Read(body, segments, then, path);
-            if (!now.AsSpan(0, length).SequenceEqual(then.AsSpan(0, length)))
-            {
-                isChanged = true;
-                RandomAccess.Write(file, then.AsSpan(0, length), offset);
-            }
-        }
-
+        bool isChanged = FileBlocks.Write(file, image, known, segments, cancellation);
         if (isChanged || (writtenNs is not null && FileState.Of(file)?.WrittenNs != writtenNs))
         {
             _ = Libc.fchmod(file, version.Mode & PermissionBits); // a write takes setuid and setgid away
             FileTimes times = FileTimes.Changed(writtenNs ?? 0);
             _ = writtenNs is null ? 0 : Libc.futimens(file, ref times);
-        }
-    }
-
-    /// <summary>What has data now and had none is emptied; false: there was nothing of that kind.</summary>
-    private static bool Empty(SafeFileHandle file, long size, PageEntry[] bodies)
-    {
-        byte[] now = new byte[Page];
-        bool isChanged = false;
-        int next = 0;
-        foreach ((long start, long end) in FileRanges.DataOf(file, size))
-        {
-            for (long offset = start; offset < end; offset += Page)
-            {
-                while (next < bodies.Length && bodies[next].Address < (ulong)offset)
-                {
-                    next++;
-                }
-
-                Span<byte> block = now.AsSpan(0, (int)Math.Min(Page, size - offset));
-                if ((next < bodies.Length && bodies[next].Address == (ulong)offset)
-                    || !block[..FileRanges.Fill(file, block, offset)].ContainsAnyExcept((byte)0))
-                {
-                    continue;
-                }
-
-                isChanged = true;
-                MakeHole(file, offset, block);
-            }
-        }
-
-        return isChanged;
-    }
-
-    private static void MakeHole(SafeFileHandle file, long offset, Span<byte> block)
-    {
-        const int Hole = Libc.FallocatePunchHole | Libc.FallocateKeepSize;
-        if (Libc.fallocate(file, Hole, offset, block.Length) != 0)
-        {
-            block.Clear();
-            RandomAccess.Write(file, block, offset);
-        }
-    }
-
-    private static void Read(PageEntry block, SegmentStore segments, byte[] page, string path)
-    {
-        if (!segments.TryRead(block.Place, page) || PageHash.Of(page) != block.Hash)
-        {
-            throw new InvalidDataException(
-                $"A block of '{path}' (segment {block.Place.File}, byte {block.Place.Offset}) is damaged. Choose "
-                + "another checkpoint with --at.");
         }
     }
 

@@ -3,6 +3,9 @@ namespace Ccr.Artemis;
 /// <summary>One file of a <see cref="CheckpointImage"/>, with its blocks by offset. Missing blocks are zeros.</summary>
 internal sealed record FileImage(FileVersion Version, PageMap Blocks)
 {
+    /// <summary>A restart has given it a key that no segment has. Its next version lists all of its blocks.</summary>
+    internal bool HasNewKey { get; init; }
+
     /// <summary>True for the jacket's library, which is no file of the program's.</summary>
     internal bool IsLibrary => Version.Flags.HasFlag(CaptureFlags.Library);
 
@@ -53,7 +56,8 @@ internal sealed class CheckpointImage
         Dictionary<FileKey, FileImage> files = [];
         foreach (FileVersion version in parts.Files)
         {
-            files[version.Key] = Laid(Files.GetValueOrDefault(version.Key), version);
+            FileImage? before = Files.GetValueOrDefault(version.Key);
+            files[version.Key] = Laid(before is { HasNewKey: true } ? null : before, version);
         }
 
         Files = files;
@@ -80,7 +84,7 @@ internal sealed class CheckpointImage
         return low < runs.Length && runs[low].Start <= address;
     }
 
-    private static FileImage Laid(FileImage? before, FileVersion version)
+    internal static FileImage Laid(FileImage? before, FileVersion version)
     {
         PageMap blocks = before?.Blocks ?? new PageMap();
         if (before is not null && version.Size < before.Version.Size)

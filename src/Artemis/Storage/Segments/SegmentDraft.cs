@@ -96,6 +96,18 @@ internal sealed class SegmentDraft : IDisposable
         return Sorted(page, address, before, ref none, 0);
     }
 
+    /// <summary>For entries that are taken over without their content.</summary>
+    /// <exception cref="IOException">A compaction has moved one of them.</exception>
+    internal void RequireBodies(ReadOnlySpan<PageEntry> entries)
+    {
+        HashSet<long> ids = [];
+        SegmentFile.AddReferences(ids, entries);
+        if (ids.Any(id => id != 0 && id != Id && _store.ById(id) is null))
+        {
+            throw new IOException("The restored checkpoint was compacted meanwhile. The next checkpoint is full.");
+        }
+    }
+
     /// <summary>Writes a page as a body of this segment, whatever is known of it elsewhere.</summary>
     internal PagePlace Copy(ReadOnlySpan<byte> page, UInt128 hash)
     {

@@ -144,7 +144,7 @@ internal sealed class SegmentFile : IDisposable
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private static void AddReferences(HashSet<long> ids, ReadOnlySpan<PageEntry> entries)
+    internal static void AddReferences(HashSet<long> ids, ReadOnlySpan<PageEntry> entries)
     {
         long last = 0;
         foreach (ref readonly PageEntry entry in entries)

@@ -43,6 +43,7 @@ internal enum LayoutField
 
     /// <summary>Absent in release 0.7.0 and earlier.</summary>
     HostName,
+    HashVersion,
 }
 
 /// <summary>Identifies a file's content on the machine that took a checkpoint.</summary>
@@ -95,6 +96,9 @@ internal sealed class ProcessResources
 
     /// <summary>Whether its jacket marks the input that the group has inherited.</summary>
     internal bool MarksInputs => _layout.Length > (int)LayoutField.AwaitsWriter;
+
+    /// <summary>Whether its jacket can verify pages while it loads them.</summary>
+    internal bool VerifiesPages => _layout.Length > (int)LayoutField.HashVersion;
 
     internal bool HasInputStates => _layout.Length > (int)LayoutField.InputState;
 

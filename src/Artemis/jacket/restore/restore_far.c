@@ -111,7 +111,7 @@ void restore_far_connection(const struct descriptor *one)
         repair(fd, one, saved);
     }
     socket_set(fd, SOL_SOCKET, SO_REUSEADDR, 1);                   /* its listener is still to be bound */
-    socket_set(fd, SOL_SOCKET, SO_SNDBUF, saved->send_buffer / 2); /* else a writer that waits would get more each time */
+    socket_set(fd, SOL_SOCKET, SO_SNDBUF, saved->send_buffer / 2); /* else a waiting writer would get more each time */
     socket_set(fd, SOL_SOCKET, SO_BUFFERS_SET, 0);
     place_descriptor(fd, one);
 }

@@ -14,6 +14,7 @@
 #include "code.h"
 #include "end_restart.h"
 #include "helper.h"
+#include "page_hash.h"
 #include "plan.h"
 #include "restore_steps.h"
 #include "syscalls.h"
@@ -65,6 +66,7 @@ struct reading {
     uint64_t file_offset;
     uint64_t address;
     uint64_t length;
+    uint64_t first_hash;
 };
 
 static void sort_readings(const struct process_state *state)
@@ -72,8 +74,9 @@ static void sort_readings(const struct process_state *state)
     const struct extent *extents = PLAN_AT(SECTION_EXTENTS, struct extent);
     table_clear(SCRATCH_SORT);
     ARENA->readings_taken = 0;
-    for (uint64_t i = 0; i < PLAN_COUNT(SECTION_EXTENTS, struct extent); i++) {
-        uint64_t address = extents[i].address;
+    for (uint64_t i = 0, read_before = 0; i < PLAN_COUNT(SECTION_EXTENTS, struct extent); i++) {
+        uint64_t address = extents[i].address, position = read_before;
+        read_before += extents[i].zero ? 0 : extents[i].length;
         if (restore_keeps_vdso(state) && address >= state->vdso_start && address < state->vdso_end)
             continue;
         if (extents[i].zero) {
@@ -85,7 +88,8 @@ static void sort_readings(const struct process_state *state)
             struct reading *reading = table_add(SCRATCH_SORT, sizeof *reading);
             if (!reading)
                 end_restart("the plan has too many entries", 0);
-            *reading = (struct reading){extents[i].source, extents[i].file_offset + done, address + done, length};
+            *reading = (struct reading){extents[i].source, extents[i].file_offset + done, address + done, length,
+                                        (position + done) / PAGE_SIZE_BYTES};
         }
     }
     sort_by_keys(table(SCRATCH_SORT)->data, TABLE_COUNT_OF(SCRATCH_SORT, struct reading), sizeof(struct reading), 2);
@@ -130,10 +134,21 @@ static long open_source(uint64_t index)
     return fd;
 }
 
+static void verify(const struct reading *reading)
+{
+    if (reading->first_hash + reading->length / PAGE_SIZE_BYTES > PLAN_COUNT(SECTION_DIRTY, struct page_hash))
+        end_restart("the plan lacks the hash of a page", reading->address);
+    if (first_damaged_page(reading->address, reading->length,
+                           PLAN_AT(SECTION_DIRTY, struct page_hash) + reading->first_hash))
+        end_restart_file(plan_string(PLAN_AT(SECTION_SOURCES, struct source)[reading->source].path),
+                         " has a page that is damaged", 0);
+}
+
 /* Reads the readings from first on, up to end, through the vectors given; *opened and *fd are the last source's. */
 static void read_portion(uint64_t first, uint64_t end, struct iovec *vectors, uint64_t *opened, long *fd)
 {
     const struct reading *readings = TABLE_AT(SCRATCH_SORT, struct reading);
+    bool verifies = ((const struct slab_head *)PLAN_BASE)->flags & PLAN_VERIFIES;
     for (uint64_t i = first; i < end;) {
         if (readings[i].source != *opened) {
             if (*fd >= 0)
@@ -141,11 +156,11 @@ static void read_portion(uint64_t first, uint64_t end, struct iovec *vectors, ui
             *opened = readings[i].source;
             *fd = open_source(*opened);
         }
-        uint64_t offset = readings[i].file_offset, next = offset;
+        uint64_t offset = readings[i].file_offset, next = offset, begun = i;
         unsigned count = 0;
         for (; i < end && count < VECTORS - 1 && readings[i].source == *opened; i++) {
             uint64_t gap = readings[i].file_offset - next;
-            if (gap > GAP)
+            if (gap > GAP || (verifies && next - offset >= PIECE)) /* it is hashed while it is in the cache */
                 break;
             if (gap)
                 vectors[count++] = (struct iovec){table(SCRATCH_TEXT)->data, gap};
@@ -153,6 +168,8 @@ static void read_portion(uint64_t first, uint64_t end, struct iovec *vectors, ui
             next = readings[i].file_offset + readings[i].length;
         }
         read_vectors(*fd, vectors, count, offset);
+        for (; verifies && begun < i; begun++)
+            verify(&readings[begun]);
     }
 }
 

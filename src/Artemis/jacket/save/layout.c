@@ -47,6 +47,7 @@ static const uint16_t layout[] = {
     OF_DESCRIPTOR(values[1]),
     OF_DESCRIPTOR(input_state),
     offsetof(struct process_state, host_name),
+    1, /* the version of the page hash: this jacket obeys PLAN_VERIFIES */
 };
 
 void layout_save(void)

@@ -1,6 +1,8 @@
 using System.CommandLine;
 using System.Diagnostics;
 using Ccr.Artemis;
+using Ccr.Artemis.Hosting;
+using Ccr.Artemis.Storage.Files;
 using Ccr.Client;
 using Ccr.Common.Utilities;
 using Ccr.Protocol.Names;
@@ -108,7 +110,8 @@ internal static class ArtemisBackupCommand
     {
         ArtemisRunCommands.AllowThreadsThatWait();
         using ProgramSignals ignored = ProgramSignals.IgnoreReloads(hangUpToo: false);
-        if (await KeepAsync(options, parse, backup, cancellation) is { } end)
+        using StandbyFiles standby = new(backup.Folder);
+        if (await KeepAsync(options, backup, standby, cancellation) is { } end)
         {
             return end;
         }
@@ -121,12 +124,12 @@ internal static class ArtemisBackupCommand
         GroupSettings settings =
             ArtemisRunCommands.SettingsOf(backup.Folder) with { OwnOptions = backup.Settings.OwnOptions };
         return await ArtemisRunCommands.GoOnAsync(
-            options, parse, backup.Folder, settings, new(IsTakeOver: true), cancellation);
+            options, parse, backup.Folder, settings, new(IsTakeOver: true) { Standby = standby }, cancellation);
     }
 
     /// <summary>Until it is told to stop; null: the program is lost, and is to go on here.</summary>
     private static async Task<int?> KeepAsync(
-        ArtemisOptions options, ParseResult parse, Backup backup, CancellationToken cancellation)
+        ArtemisOptions options, Backup backup, StandbyFiles standby, CancellationToken cancellation)
     {
         try
         {
@@ -134,6 +137,7 @@ internal static class ArtemisBackupCommand
                 backup.Folder, backup.Settings, backup.Listen, backup.Host,
                 new DelegateLogger(options.Terminal.Error.WriteLine), cancellation);
             server.HasFence = backup.Fence is not null;
+            server.KeepWarm(standby, RehearseAsync);
             if (backup.Silence != Timeout.InfiniteTimeSpan)
             {
                 server.StandBy(ArtemisDoorCommand.WordsFor(backup.Folder), told => Warn(options, backup, told));
@@ -209,6 +213,14 @@ internal static class ArtemisBackupCommand
             told = whyNot;
             await Task.Delay(whyNot is null ? FenceAgain : ClaimAgain, cancellation);
         }
+    }
+
+    private static Task RehearseAsync(GroupSettings settings, CancellationToken cancellation)
+    {
+        JitWarmup.Compile(
+            [typeof(ArtemisRunCommands), typeof(ArtemisProgress), typeof(ArtemisServerLog), typeof(ArtemisService)],
+            cancellation);
+        return new Rehearsal(ArtemisDoorCommand.WordsFor, TimeProvider.System).RunAsync(settings, cancellation);
     }
 
     private static void Warn(ArtemisOptions options, Backup backup, GroupSettings told)

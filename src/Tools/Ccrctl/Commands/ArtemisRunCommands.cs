@@ -3,6 +3,7 @@ using System.CommandLine.Parsing;
 using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Ccr.Artemis;
+using Ccr.Artemis.Storage.Files;
 using Ccr.Ccrctl.Nodes;
 using Ccr.Client;
 using Ccr.Common.Time;
@@ -17,6 +18,9 @@ internal static class ArtemisRunCommands
 {
     private const int ThreadsThatWait = 16;
     private static readonly TimeSpan ManagerAgain = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>Deleting large files keeps the disk busy, so the clients that have waited are served first.</summary>
+    private static readonly TimeSpan CleanupDelay = TimeSpan.FromSeconds(5);
 
     /// <summary>Starts the program, and passes signals on to it from then on.</summary>
     private delegate Process Launcher(Func<Process> start);
@@ -109,6 +113,7 @@ internal static class ArtemisRunCommands
         {
             RestartReport report = await RestartAsync(options, parse, host, folder, how, launcher, cancellation);
             Tell(options, parse, report);
+            using Timer cleanup = new(_ => how.Standby?.Dispose(), null, CleanupDelay, Timeout.InfiniteTimeSpan);
             return await report.Ended;
         }, cancellation);
 
@@ -145,6 +150,7 @@ internal static class ArtemisRunCommands
                         At = how.At,
                         IsTakeOver = how.IsTakeOver,
                         AcceptsLoss = how.AcceptsLoss,
+                        Standby = how.Standby,
                         RollBack = SettingsOf(folder).Node is { } node ? RollBackAt(new NodeLayout(node)) : null,
                         Notices = new DelegateLogger(options.Terminal.Error.WriteLine),
                         Progress = told is null ? null : (done, _) => told(done),
@@ -301,5 +307,8 @@ internal static class ArtemisRunCommands
     }
 
     /// <summary>The parts of a <see cref="RestartRequest"/> that a command chooses.</summary>
-    internal sealed record Resumption(long? At = null, bool IsTakeOver = false, bool AcceptsLoss = false);
+    internal sealed record Resumption(long? At = null, bool IsTakeOver = false, bool AcceptsLoss = false)
+    {
+        internal StandbyFiles? Standby { get; init; }
+    }
 }
