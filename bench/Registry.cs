@@ -51,6 +51,7 @@ internal static class Registry
         new HotCallBenchmark(),
         new ShortProgramBenchmark(),
         new SnapshotBenchmark(),
+        new ReadBenchmark(),
         new BusyReadersBenchmark(),
         new EfCoreBenchmark(),
         new SaveChangesBenchmark(),
