@@ -16,6 +16,7 @@ internal sealed partial class TrialScheduler : IAsyncDisposable
     private static readonly TimeSpan Burst = TimeSpan.FromSeconds(60);
 
     private static readonly TimeSpan RestMax = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan SwitchoverTime = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan RepeatInterval = TimeSpan.FromMinutes(15);
@@ -36,6 +37,7 @@ internal sealed partial class TrialScheduler : IAsyncDisposable
     private TimeSpan _endedAt;
     private TimeSpan _restedAt;
     private TimeSpan _checkAt;
+    private TimeSpan _deferredUntil;
     private DateTime _requestedAt;
 
     internal TrialScheduler(CheckpointServerOptions options, GroupStore store)
@@ -63,6 +65,9 @@ internal sealed partial class TrialScheduler : IAsyncDisposable
             // The status reports a directory that cannot be written.
         }
     }
+
+    /// <summary>A trial that has passed is not repeated for a while, because a switchover follows.</summary>
+    internal void Defer() => _deferredUntil = Now + SwitchoverTime;
 
     /// <summary>Discards the last result, and that of a trial in progress.</summary>
     internal void Reset()
@@ -140,6 +145,11 @@ internal sealed partial class TrialScheduler : IAsyncDisposable
         if (last.State is TrialState.Failed or TrialState.Postponed)
         {
             return HasMachineChanged() || (isRested && rest >= RetryInterval);
+        }
+
+        if (Now < _deferredUntil)
+        {
+            return false;
         }
 
         Examine();

@@ -80,6 +80,9 @@ internal sealed class BackupReplica : ICheckpointSource, IAsyncDisposable
         return StatusProblem.OfNode(Store, _server!.Manager is not null, _trials.Report);
     }
 
+    /// <inheritdoc cref="TrialScheduler.Defer"/>
+    internal void DeferTrials() => _trials?.Defer();
+
     /// <param name="address">Where checkpoints are brought to.</param>
     /// <param name="status">Null for the replica of a part.</param>
     internal void Serve(string address, StatusPublisher? status = null)

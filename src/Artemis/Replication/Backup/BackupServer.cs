@@ -184,6 +184,7 @@ internal sealed class BackupServer : IAsyncDisposable
         if (_handler.Partner.Current is { IsSwitchingOver: true })
         {
             _standby?.Ask();
+            _replica.DeferTrials();
         }
 
         return empty with

@@ -16,8 +16,8 @@ static bool is_removed(long folder, char *link)
     char path[48];
     struct stat file;
     numbered_path(path, sizeof path, "/proc/self/fd/", (uint64_t)folder, "");
-    long length = RAW(SYS_readlink, path, link, PATH_BYTES - 1);
-    link[length < 0 ? 0 : length] = 0;
+    zero_octets(link, PATH_BYTES);
+    RAW(SYS_readlink, path, link, PATH_BYTES - 1);
     return text_ends(link, " (deleted)") && RAW(SYS_fstat, folder, &file) == 0 &&
            !leads_to(link, file.st_dev, file.st_ino);
 }
