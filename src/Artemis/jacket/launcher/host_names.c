@@ -172,7 +172,7 @@ void set_up_host_names(const struct options *options)
     if (has_moved && strcmp(options->host_name, name) != 0)
         warn("the program's host name was %s, and is %s now. To keep it in a systemd unit, turn off ProtectHostname, "
              "and add sethostname to SystemCallFilter.", options->host_name, name);
-    if (options->sandbox || (!has_moved && !options->network))
+    if (options->sandbox || !has_current_jacket(options) || (!has_moved && !options->network))
         return;
     hosts = allocate((1 + options->outbound_count) * sizeof *hosts);
     hosts[host_count++] = (struct named_host){has_moved ? options->host_name : name, {htonl(INADDR_LOOPBACK)}};

@@ -64,6 +64,12 @@ struct options {
     char **command;
 };
 
+/* A checkpoint of release 0.7.0 or earlier has no host name. Its jacket needs the network of that release. */
+static inline int has_current_jacket(const struct options *options)
+{
+    return !options->restart || options->host_name;
+}
+
 /* main.c: a sentence on standard error, and the end. */
 void fail(int status, const char *format, ...) __attribute__((noreturn, format(printf, 2, 3)));
 void warn(const char *format, ...) __attribute__((format(printf, 1, 2)));

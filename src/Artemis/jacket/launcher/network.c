@@ -71,7 +71,8 @@ void set_up_network(const struct options *options)
     set("ipv6/ip_nonlocal_bind", "1");
     set("ipv4/tcp_syncookies", "0"); /* a connection that waits for its turn can be seen */
     set("ipv4/ip_unprivileged_port_start", "0");
-    if (!options->part_host) { /* each checkpoint copies what these buffers hold, and the loopback needs no more */
+    /* Each checkpoint copies what these buffers hold, and the loopback needs no more. */
+    if (!options->part_host && has_current_jacket(options)) {
         set("ipv4/tcp_rmem", "4096 131072 524288");
         set("ipv4/tcp_wmem", "4096 16384 524288");
     }
