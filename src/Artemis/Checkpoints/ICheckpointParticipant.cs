@@ -140,6 +140,9 @@ internal sealed class ProgramExit(int code)
     /// <summary>Null unless it was ended on purpose.</summary>
     internal ProgramEnd? Planned { get; init; }
 
+    /// <summary>A service has ended before it told anybody anything. Its held output is dropped.</summary>
+    internal bool IsFailedStart { get; init; }
+
     /// <summary>Set by the backup's participant if the backup has taken over in a switchover.</summary>
     internal bool IsTakenOver { get; set; }
 

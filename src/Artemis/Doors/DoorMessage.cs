@@ -60,6 +60,9 @@ internal enum DoorMessageKind
 
     /// <summary>No checkpoint can be taken: reset the clients whose responses are held.</summary>
     Abort,
+
+    /// <summary>Has the program written to any connection? Answered with 1 or 0.</summary>
+    HasOutput,
 }
 
 /// <summary>One packet on door.sock: the name of its kind, a space, and a text.</summary>

@@ -140,6 +140,7 @@ internal sealed class DoorService : IDisposable
                 {
                     DoorMessageKind.Holds => _network.HoldsAnswers() ? 1 : 0,
                     DoorMessageKind.Mark => _connections.All.Count(one => one.Stream.Holds),
+                    DoorMessageKind.HasOutput => _connections.All.Any(one => one.Stream.HasOutput) ? 1 : 0,
                     _ => 0,
                 }));
             }
@@ -184,7 +185,7 @@ internal sealed class DoorService : IDisposable
             case DoorMessageKind.Switchover:
                 _listeners.StopAnnouncing();
                 break;
-            case not DoorMessageKind.Holds:
+            case not (DoorMessageKind.Holds or DoorMessageKind.HasOutput):
                 throw new IOException(
                     $"The door, process {Environment.ProcessId}, belongs to another version of Ccr. Stop it.");
         }

@@ -53,6 +53,7 @@ internal sealed class DoorSupervisor(CheckpointServerOptions options, AsyncSigna
     {
         if (restart is null)
         {
+            options.Folder.IsSilent = options.Settings.IsService;
             return AskAsync(new DoorMessage(DoorMessageKind.Run, 0), cancellation);
         }
 
@@ -71,11 +72,21 @@ internal sealed class DoorSupervisor(CheckpointServerOptions options, AsyncSigna
         WaitingClients = done?.Number ?? 0;
     }
 
-    /// <inheritdoc/>
-    public Task StoredAsync(long number, CancellationToken cancellation)
+    /// <summary>A run is no longer silent before the first checkpoint commits that releases a byte.</summary>
+    public async Task StoredAsync(long number, CancellationToken cancellation)
     {
         _rejected = null;
-        return Task.CompletedTask;
+        if (!options.Folder.IsSilent)
+        {
+            return;
+        }
+
+        Task<DoorMessage?> asking = AskAsync(new(DoorMessageKind.HasOutput), cancellation);
+        await ((Task)asking).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // an earlier release rejects it
+        if (!asking.IsCompletedSuccessfully || await asking.ConfigureAwait(false) is not { Number: 0 })
+        {
+            options.Folder.IsSilent = false;
+        }
     }
 
     /// <summary>Clients get an error in the end, instead of waiting for ever.</summary>
@@ -123,7 +134,7 @@ internal sealed class DoorSupervisor(CheckpointServerOptions options, AsyncSigna
     /// </summary>
     public async Task ProgramEndedAsync(ProgramExit exit)
     {
-        if (IsNormalExit(exit.Code) && !exit.MayResumeElsewhere)
+        if (IsNormalExit(exit.Code) && exit is { MayResumeElsewhere: false, IsFailedStart: false })
         {
             bool holds = await TryAskAsync(DoorMessageKind.Holds).ConfigureAwait(false) is not { Number: 0 };
             options.Folder.NoteEnded(holds && _link is { Ended.IsCompleted: false });

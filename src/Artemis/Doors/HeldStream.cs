@@ -62,6 +62,9 @@ internal sealed class HeldStream(bool leadsIn)
     /// <summary>Some of the program's output may not be released yet.</summary>
     internal bool Holds => _output.End > _committed.Written;
 
+    /// <summary>The program has written something, which may still be on its way here.</summary>
+    internal bool HasOutput => _output.End > 0 || IsBehind;
+
     /// <summary>The program has written more before the last checkpoint than has come here.</summary>
     internal bool IsBehind => Ending == StreamEnd.None && _output.End < Latest.Written;
 

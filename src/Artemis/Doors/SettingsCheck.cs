@@ -33,13 +33,10 @@ internal sealed partial class SettingsCheck(CheckpointServerOptions options, boo
         }
 
         _warnings = warnings;
-        string[] loss = !isBackup && _settings.Origin?.AfterCrashesAt is { } when
-            ? [$"After repeated crashes, the program started from the beginning at {when:u}. Its memory was lost."]
-            : [];
         return status with
         {
             Problems = [.. status.Problems, .. _problems],
-            Notes = [.. status.Notes, .. warnings, .. loss],
+            Notes = [.. status.Notes, .. warnings],
         };
     }
 

@@ -1,3 +1,4 @@
+using Ccr.Artemis.Checkpoints.Processes;
 using Ccr.Artemis.Storage;
 using Ccr.Client;
 using Ccr.Common.Utilities;
@@ -25,12 +26,13 @@ public sealed class CheckpointServer : IAsyncDisposable
     private readonly GroupHome? _home;
     private readonly BackupBranch? _backup;
     private readonly DoorSupervisor? _doors;
+    private readonly ProcessWatch? _watch;
     private readonly CcrServer _server;
     private readonly TrialScheduler? _trials;
     private readonly StatusPublisher _status;
     private readonly GroupControl? _control;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly Task _scheduling;
+    private readonly Task _scheduling, _watching;
     private Task _closingDoors = Task.CompletedTask;
     private int _disposed;
 
@@ -45,7 +47,8 @@ public sealed class CheckpointServer : IAsyncDisposable
 
         // The order matters: see ICheckpointParticipant.
         FinalCheckpoint final = new(wanted, options.Time, _stopping.Cancel);
-        ICheckpointParticipant?[] participants = [final, _home ?? options.Part, _backup, _doors];
+        _watch = ProcessWatch.IsWantedFor(options.Settings) ? new(options, store, () => _jackets!.All.Pids) : null;
+        ICheckpointParticipant?[] participants = [final, _watch, _home ?? options.Part, _backup, _doors];
         _options = options = options with { Participants = [.. participants.OfType<ICheckpointParticipant>()] };
         _claim = claim;
         _store = store;
@@ -56,7 +59,7 @@ public sealed class CheckpointServer : IAsyncDisposable
         _pipeline = new CheckpointPipeline(options, store, _jackets, _taker, scheduler);
         GroupBranches branches = new(store, CheckpointLock, _pipeline, options.Participants);
         bool isPart = options.Part is not null;
-        Lifecycle = new GroupLifecycle(options, store, final, scheduler, _backup, _doors, _home);
+        Lifecycle = new GroupLifecycle(options, store, final, scheduler, _backup, _doors, _home, _watch);
         _control = isPart ? null : new GroupControl(options.Folder, Lifecycle);
         _status = new StatusPublisher(options, isPart ? "part" : _backup is null ? "single" : "primary");
         _server = GroupServer.Start(
@@ -68,6 +71,7 @@ public sealed class CheckpointServer : IAsyncDisposable
             own => _backup?.WithBackup(own) ?? own);
         _jackets.ReconnectSurvivor();
         _scheduling = Task.Run(() => scheduler.RunAsync(_pipeline, _stopping.Token));
+        _watching = _watch?.RunAsync(_stopping.Token) ?? Task.CompletedTask;
         _backup?.Start(
             () => _jackets.Runs, () => scheduler.Trying, () => _status.Own,
             options.Settings.Address is null ? null : _doors?.Clients);
@@ -93,6 +97,8 @@ public sealed class CheckpointServer : IAsyncDisposable
     internal CheckpointServerOptions Options => _options;
 
     internal GroupLifecycle Lifecycle { get; }
+
+    internal ProcessWatch? Watch => _watch;
 
     internal bool HasManager => _server.Manager is not null;
 
@@ -128,6 +134,7 @@ public sealed class CheckpointServer : IAsyncDisposable
         {
             NoCheckpoint, ReplicationLog.WithoutBackup, ReplicationLog.NoWitness, ReplicationLog.GivesWay,
             DoorLog.ResetsClients, MultiNodeLog.StopsWithPart, MultiNodeLog.WaitsForPart, CrashLoop.Prefix,
+            ProcessWatch.Prefix, PrimaryChecks.WithoutDoor,
         }.Any(beginning => line.StartsWith(beginning, StringComparison.Ordinal))
         || line.Split(' ') is ["The", "trial", "restore", "of", "checkpoint", _, "failed:", ..];
 
@@ -210,7 +217,7 @@ public sealed class CheckpointServer : IAsyncDisposable
         await _status.DisposeAsync().ConfigureAwait(false);
         await (_trials?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
         await _stopping.CancelAsync().ConfigureAwait(false);
-        await _scheduling.ConfigureAwait(false);
+        await Task.WhenAll(_scheduling, _watching).ConfigureAwait(false);
         await _closingDoors.ConfigureAwait(false);
         _doors?.Dispose();
         await _server.DisposeAsync().ConfigureAwait(false);
@@ -222,6 +229,7 @@ public sealed class CheckpointServer : IAsyncDisposable
         }
 
         await _pipeline.Compacting.ConfigureAwait(false);
+        _watch?.Dispose();
         _taker.Dispose();
         _store.Dispose();
         _claim.Dispose();
@@ -282,6 +290,6 @@ public sealed class CheckpointServer : IAsyncDisposable
         }
 
         (_options.Folder.MissedCheckpoint, _options.Folder.LastEnd) = (0, null);
-        _options.Folder.NoteCrashCodes(Lifecycle.CrashCodes);
+        _options.Folder.NoteSupervised(_options.Settings.IsService);
     }
 }

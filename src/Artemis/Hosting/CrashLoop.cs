@@ -1,3 +1,4 @@
+using Ccr.Artemis.Checkpoints.Processes;
 using Ccr.Artemis.Storage;
 using Ccr.Common.Time;
 using Microsoft.Extensions.Logging;
@@ -19,7 +20,6 @@ internal sealed partial class CrashLoop(GroupFolder folder, ILogger logger, Time
     private const int DoublingsMax = 6;
 
     private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan CrashedSoon = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan KilledSoon = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
 
@@ -66,11 +66,18 @@ internal sealed partial class CrashLoop(GroupFolder folder, ILogger logger, Time
         long last = folder.ReadState().Candidates.LastOrDefault()?.Number ?? 0;
         bool isStuck = last <= _launch.Number;
 
-        // SIGKILL usually comes from outside, and then says nothing about the checkpoint.
-        bool isRepeated = exitCode == 128 + Libc.SigKill ? isStuck && ran < KilledSoon : isStuck || ran < CrashedSoon;
+        bool isRepeated = CrashRule.IsKill(exitCode) ? isStuck && ran < KilledSoon : isStuck || ran < ProcessCrash.Soon;
         int crashes = last == 0 ? 0 : isRepeated ? _launch.Crashes + 1 : 1;
         folder.Crashes = crashes;
-        if (crashes == CrashesBeforeReset && folder.Door is not null)
+        if (crashes == CrashesBeforeReset)
+        {
+            await DropInputAsync(crashes).ConfigureAwait(false);
+        }
+    }
+
+    internal async Task DropInputAsync(int crashes)
+    {
+        if (folder.Door is not null)
         {
             CrashInputDropped(logger, crashes);
             await EndDoorAsync().ConfigureAwait(false);
@@ -84,8 +91,6 @@ internal sealed partial class CrashLoop(GroupFolder folder, ILogger logger, Time
         return EndDoorAsync();
     }
 
-    internal void ReportLoss() => CrashLoopStartedAnew(logger, GroupFolder.CrashesMax);
-
     /// <summary>A program keeps crashing, so its connections were reset.</summary>
     /// <remarks>Look for a request that crashes it. Do not delete its checkpoints.</remarks>
     [LoggerMessage(
@@ -98,14 +103,6 @@ internal sealed partial class CrashLoop(GroupFolder folder, ILogger logger, Time
     /// <remarks>Find the cause of the crashes. Do not start it anew if its memory has data that you need.</remarks>
     [LoggerMessage(1821, LogLevel.Error, Prefix + "{Reason}")]
     private static partial void CrashLoopStopped(ILogger logger, string reason);
-
-    /// <summary>After repeated crashes, a program started without its memory.</summary>
-    /// <remarks>Check its data. Do not assume that all acknowledged writes are there.</remarks>
-    [LoggerMessage(
-        1822, LogLevel.Error,
-        Prefix + "The program crashed {Count} times in a row, and starts from the beginning. Its files are kept. "
-        + "All that it had only in memory is lost, including acknowledged writes.")]
-    private static partial void CrashLoopStartedAnew(ILogger logger, int count);
 
     /// <summary>After SIGTERM the door resets its connections, and removes the service address.</summary>
     internal async Task EndDoorAsync()

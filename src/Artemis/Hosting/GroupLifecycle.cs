@@ -1,3 +1,4 @@
+using Ccr.Artemis.Checkpoints.Processes;
 using Ccr.Common.Time;
 
 namespace Ccr.Artemis;
@@ -8,11 +9,11 @@ namespace Ccr.Artemis;
 /// </summary>
 internal sealed class GroupLifecycle(
     CheckpointServerOptions options, GroupStore store, FinalCheckpoint final, CheckpointScheduler scheduler,
-    BackupBranch? backup, DoorSupervisor? doors, GroupHome? home)
+    BackupBranch? backup, DoorSupervisor? doors, GroupHome? home, ProcessWatch? watch)
 {
     private const int SigTerm = 15;
-    private const int HungUp = 128 + 1, Interrupted = 128 + 2, Aborted = 128 + 6, Terminated = 128 + SigTerm;
-    private static readonly int[] Unrequested = [.. Enumerable.Range(1, 255).Except([HungUp, Interrupted, Terminated])];
+    private const int HungUp = 128 + 1, Interrupted = 128 + 2, Aborted = 128 + 6, Killed = 128 + 9;
+    private const int Terminated = 128 + SigTerm;
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan TrialTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(90);
@@ -24,7 +25,6 @@ internal sealed class GroupLifecycle(
     private volatile Task _partsEnded = Task.CompletedTask;
     private volatile bool _hasTerminatedSeveral;
     private volatile bool _isInterrupted;
-    private int _exitCode;
 
     /// <summary>Null unless the program is being ended on purpose.</summary>
     internal ProgramEnd? Planned { get; private set; }
@@ -32,38 +32,65 @@ internal sealed class GroupLifecycle(
     /// <summary>Whether the program has ended in a way after which 'up' resumes it.</summary>
     internal bool HasCrashed { get; private set; }
 
-    /// <summary>The exit codes that mean a crash if nobody has asked the program to end, or null.</summary>
-    internal int[]? CrashCodes => options.Settings.CrashExitCodes ?? (options.Settings.IsService ? Unrequested : null);
+    /// <summary>Whether a service has ended before it told anybody anything, so that it starts afresh.</summary>
+    internal bool HasFailedToStart { get; private set; }
+
+    /// <summary>The exit code of the first process, or of the one whose crash has ended the group.</summary>
+    internal int ExitCode { get; private set; }
+
+    /// <summary>The crash of a single process that has ended the group, or null.</summary>
+    internal ProcessCrash? Crash { get; private set; }
 
     private string Name => options.Folder.Name;
 
-    /// <summary>The operator has pressed Ctrl-C. If the program then fails, it is not restarted.</summary>
-    internal void Interrupt() => _isInterrupted = true;
+    /// <summary>
+    /// The operator has pressed Ctrl-C. If the program then fails, it is not restarted. A service is killed, because no
+    /// checkpoint may have its shutdown.
+    /// </summary>
+    internal void Interrupt()
+    {
+        _isInterrupted = true;
+        watch?.TurnOff();
+        if (options.Settings.NeverEnds && Planned is null && options.Folder.Member is { } pid)
+        {
+            options.Kill(pid);
+        }
+    }
 
     /// <summary>All participants know of the exit. Null: the server ends first.</summary>
     internal void Ended(ProgramExit? exit) => _ended.TrySetResult(exit);
 
     /// <summary>
-    /// What the launcher's exit code means. A crash code becomes that of SIGABRT, which a backup of any release knows
-    /// as a crash.
+    /// What the launcher's exit code means. A crash without a fatal signal gets the code of SIGABRT, which a backup of
+    /// any release knows as a crash.
     /// </summary>
     internal async Task<ProgramExit> ExitOfAsync(int code)
     {
-        _exitCode = code;
+        if (code == 0)
+        {
+            watch?.LookAfterEnd();
+        }
+
+        Crash = code is 0 or Killed ? watch?.Crash : null;
+        bool isStopped = _isInterrupted && options.Settings.NeverEnds && Planned is null;
+        ExitCode = code = isStopped ? Interrupted : Crash?.Code ?? code;
 
         // A start script dies of SIGTERM at once, and the launcher does not wait for the server behind it.
         await Poll.UntilAsync(
             () => (!_hasTerminatedSeveral || options.Folder.AnyMember is null) && _partsEnded.IsCompleted,
             PollInterval, options.Time, CancellationToken.None).ConfigureAwait(false);
 
+        HasFailedToStart = options.Settings.NeverEnds && Planned is null && !CrashRule.IsKill(code)
+            && Crash is null or { Response: CrashResponse.CountAsProgram } && options.Folder.IsSilent;
         int meaning = Planned == ProgramEnd.Exited && code == Terminated ? (_hasTerminatedSeveral ? 0 : code)
-            : PartLimits.IsKilled(code) ? code
-            : options.Settings.CrashExitCodes?.Contains(code) == true ? Aborted
-            : Planned is not null || CrashCodes?.Contains(code) != true || !HasStateToLose() ? code
+            : HasFailedToStart ? (DoorSupervisor.IsNormalExit(code) ? code : 1)
+            : Planned is not null || isStopped || PartLimits.IsKilled(code) ? code
+            : Crash is not null || options.Settings.NeverEnds ? Aborted
+            : !options.Settings.IsService || code is 0 or HungUp or Interrupted or Terminated || !HasCheckpoint() ? code
             : _isInterrupted ? Interrupted
             : Aborted;
         HasCrashed = Planned is null && PartLimits.IsKilled(meaning);
-        return new ProgramExit(meaning) { Planned = Planned };
+        return new ProgramExit(meaning) { Planned = Planned, IsFailedStart = HasFailedToStart };
     }
 
     internal Task<string> StopAsync() => InTurnAsync(async () =>
@@ -76,7 +103,7 @@ internal sealed class GroupLifecycle(
     internal Task<string> TerminateAsync() => InTurnAsync(async () =>
     {
         ProgramExit exit = await EndAsync(ProgramEnd.Exited).ConfigureAwait(false);
-        return $"'{Name}' has exited with {_exitCode}." + (PartLimits.IsKilled(exit.Code)
+        return $"'{Name}' has exited with {ExitCode}." + (PartLimits.IsKilled(exit.Code)
             ? " That is a crash, so it may not have saved its state. "
                 + $"'ccrctl artemis restart {options.Folder.InShell}' resumes its last checkpoint."
             : string.Concat((home?.RemoteNodes() ?? []).Select(node =>
@@ -124,11 +151,10 @@ internal sealed class GroupLifecycle(
     });
 
     /// <summary>
-    /// Without a checkpoint or a held response, a failure is a failed start. Reported as a crash, it would make the
-    /// backup resume the previous run.
+    /// Without one, a job's failure is a failed start. Reported as a crash, it would make the backup resume the
+    /// previous run.
     /// </summary>
-    private bool HasStateToLose() =>
-        doors is not null || store.Read(state => state.Candidates.Any() || state.InDoubt.Any());
+    private bool HasCheckpoint() => store.Read(state => state.Candidates.Any() || state.InDoubt.Any());
 
     private async Task<string> InTurnAsync(Func<Task<string>> request)
     {
@@ -174,6 +200,7 @@ internal sealed class GroupLifecycle(
     {
         int pid = options.Folder.Member ?? throw NotRunning();
         Planned = how;
+        watch?.TurnOff();
         if (how == ProgramEnd.SwitchedOver && doors is not null)
         {
             await doors.PrepareSwitchoverAsync().ConfigureAwait(false);
@@ -196,7 +223,7 @@ internal sealed class GroupLifecycle(
         catch (TimeoutException)
         {
             Planned = how == ProgramEnd.Exited ? null : how;
-            options.Folder.NoteCrashCodes(CrashCodes);
+            options.Folder.NoteSupervised(options.Settings.IsService);
             string late = _partsEnded.IsCompleted
                 ? $"The program, process {Processes().FirstOrDefault(pid)},"
                 : "A part on another node";
@@ -207,7 +234,8 @@ internal sealed class GroupLifecycle(
 
     internal void TerminateAll()
     {
-        options.Folder.NoteCrashCodes(null);
+        watch?.TurnOff();
+        options.Folder.NoteSupervised(false);
         OrderedTermination termination = new(options.Folder.PartFolders.Prepend(options.Folder));
         _hasTerminatedSeveral |= termination.Count > 1;
         _ = termination.RunAsync(options.Time);

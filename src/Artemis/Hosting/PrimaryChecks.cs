@@ -1,15 +1,20 @@
 using Ccr.Client;
+using Microsoft.Extensions.Logging;
 
 namespace Ccr.Artemis;
 
 /// <summary>Finds the problems of the node that runs the program, for <see cref="StatusPublisher"/>.</summary>
-internal sealed class PrimaryChecks(
+internal sealed partial class PrimaryChecks(
     CheckpointServer server, CheckpointTaker taker, CheckpointScheduler scheduler, CheckpointPipeline pipeline,
     BackupBranch? backup, AsyncSignal wanted)
 {
+    /// <summary>How its error begins, for <see cref="CheckpointServer.IsUrgent"/>.</summary>
+    internal const string WithoutDoor = "A door is missing, so the group is not protected. ";
+
     private static readonly TimeSpan Stalled = TimeSpan.FromSeconds(10);
 
     private readonly SettingsCheck _settings = new(server.Options, isBackup: false);
+    private bool _hasToldOfDoor;
 
     private GroupSettings Settings => server.Options.Settings;
 
@@ -43,7 +48,16 @@ internal sealed class PrimaryChecks(
             wanted.Set();
         }
 
-        status = new UncoveredWrites(server.Options.Folder, Settings).AddTo(_settings.AddTo(status));
+        bool mayHaveClient = server.Options.Folder.Records("from-").Any() && taker.LastHead is { } head
+            && ProcessResources.AllOf(head).Any(process => process.Descriptors.Any(one => one.IsOutsideUnixStream));
+        status = new UncoveredWrites(server.Options.Folder, Settings, mayHaveClient).AddTo(_settings.AddTo(status));
+        if (!_hasToldOfDoor && !Settings.HasOwnNetwork
+            && status.Problems.FirstOrDefault(one => one.Kind == StatusProblem.UncoveredSocket) is { } outside)
+        {
+            _hasToldOfDoor = true;
+            DoorMissing(server.Options.Events, outside.Text);
+        }
+
         if (!status.Has(StatusProblem.Checkpoints))
         {
             backup?.NoteFindings(status);
@@ -51,6 +65,11 @@ internal sealed class PrimaryChecks(
 
         return status;
     }
+
+    /// <summary>A program without a door has talked to the outside.</summary>
+    /// <remarks>Start it with the door that the message names. Do not count on <c>up</c> to resume it.</remarks>
+    [LoggerMessage(1832, LogLevel.Error, WithoutDoor + "{Reason} Until then, 'up' resumes it only with --accept-loss.")]
+    private static partial void DoorMissing(ILogger logger, string reason);
 
     private IEnumerable<StatusProblem> CheckpointProblems()
     {
@@ -97,9 +116,14 @@ internal sealed class PrimaryChecks(
             yield return "This covers only this node's part of the group.";
         }
 
-        if (Settings is { Home: null, EveryMs: 0, Doors.Count: 0 })
+        if (Settings is { Home: null, PeriodMs: 0 })
         {
             yield return "Checkpoints are taken only on request.";
+        }
+
+        if (server.Watch?.Loss is { } loss)
+        {
+            yield return loss;
         }
 
         if (server.Jackets.All.HasDescendants)

@@ -41,7 +41,7 @@ internal sealed record ServicePlan(ServiceStep Step, GroupSettings Settings)
         GroupState state = folder.ReadState();
         bool canResume = state.Candidates.Any() || state.InDoubt.Any();
         bool hasExited = folder.HasEnded || folder.LastEnd == ProgramEnd.Exited;
-        bool isValid = !hasExited && CcrGuard.Problem(folder) is null;
+        bool isValid = !hasExited && (settings.Doors.Count > 0 || CcrGuard.Problem(folder) is null);
         ServiceStep step = canResume && isValid ? ServiceStep.Restart : ServiceStep.Run;
         if (settings.Backup is null)
         {

@@ -83,6 +83,7 @@ struct group_call {
     int32_t status;      /* what it has ended with */
     const struct joined_streams *joined;
     uint64_t joined_count;
+    int32_t pid, value; /* a process that was reaped, with its status, or the target of a signal, with its number */
 };
 
 /* The one signal that the jacket takes for itself; no mask of the program ever holds it. */

@@ -25,12 +25,12 @@ internal static class IdleWait
         }
     }
 
-    private static long UsedNs(List<int> processes) => processes.Sum(
+    internal static long UsedNs(List<int> processes) => processes.Sum(
         pid => Libc.clock_gettime((~pid << 3) | CpuClockOfProcess, out Libc.Moment used) == 0
             ? (used.Seconds * 1_000_000_000) + used.Ns
             : 0);
 
     /// <summary>On a busy machine, a process with work to do may not have run at all.</summary>
-    private static bool IsWaitingForProcessor(int pid) => ProcFiles.Threads($"/proc/{pid}").Any(
+    internal static bool IsWaitingForProcessor(int pid) => ProcFiles.Threads($"/proc/{pid}").Any(
         thread => ProcFiles.Text(thread + "/stat") is { } stat && stat[(stat.LastIndexOf(')') + 2)..] is ['R', ..]);
 }

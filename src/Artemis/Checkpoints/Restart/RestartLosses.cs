@@ -1,3 +1,4 @@
+using Ccr.Artemis.Checkpoints.Status;
 using Ccr.Artemis.Storage;
 
 namespace Ccr.Artemis;
@@ -38,7 +39,11 @@ internal sealed class RestartLosses(CheckpointServerOptions options, RestartRequ
             losses.AddRange(UncoveredWrites.Unreplicated(saved, _uncovered).Select(one => one.Text));
         }
 
-        Require(losses, "Nothing was modified.");
+        // 'restart' is an operator's decision for this one crash, and gets the warning. 'up' decides by itself.
+        string[] repeated = request is not { WasStopped: true, At: null } && !options.Settings.HasOwnNetwork
+            && new OutsideConnections(folder, options.Settings).Problem is { } outside ? [outside.Text] : [];
+        Require(options.Settings.OwnOptions is null ? losses : [.. losses, .. repeated], "Nothing was modified.");
+        losses.AddRange(repeated);
         losses.ForEach(loss => request.Notices.Tell($"Warning: {loss}"));
     }
 

@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using Ccr.Artemis.Checkpoints.Processes;
+using Ccr.Artemis.Checkpoints.Server;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -59,7 +61,8 @@ internal sealed class CheckpointScheduler(
 
     internal async Task RunAsync(CheckpointPipeline pipeline, CancellationToken cancellation)
     {
-        int everyMs = options.Settings.EveryMs > 0 ? options.Settings.EveryMs : Timeout.Infinite;
+        int everyMs = options.Settings.PeriodMs > 0 ? options.Settings.PeriodMs : Timeout.Infinite;
+        IdleCheck? idle = options.Settings is { IsService: false, EveryMs: > 0 } ? null : new(options, taker);
         using PeriodicTimer timer = new(TimeSpan.FromMilliseconds(everyMs), options.Time);
         Task<bool> tick = timer.WaitForNextTickAsync(cancellation).AsTask();
         DateTimeOffset next = DateTimeOffset.MinValue;
@@ -74,9 +77,14 @@ internal sealed class CheckpointScheduler(
                 {
                     await TakeUntilCommittedAsync(pipeline, cancellation).ConfigureAwait(false);
                 }
-                else if (jackets.Runs && options.Time.GetUtcNow() >= next)
+                else if (jackets.Runs && options.Time.GetUtcNow() >= next && idle?.IsIdle() != true)
                 {
-                    await TakeOneAsync(pipeline, cancellation).ConfigureAwait(false);
+                    idle?.Begin();
+                    if (await TakeOneAsync(pipeline, cancellation).ConfigureAwait(false) && idle is not null)
+                    {
+                        await idle.SettleAsync(wanted.Signaled, cancellation).ConfigureAwait(false);
+                    }
+
                     next = options.Time.GetUtcNow() + (taker.WastedPause * WastedPauseRatio);
                 }
             }
@@ -264,6 +272,11 @@ internal sealed class CheckpointScheduler(
     /// <summary>With doors there are many attempts each second, so a repeated reason is logged only once.</summary>
     private void LogFailure(string why)
     {
+        if (options.Participants.Any(one => one is ProcessWatch { Crash: not null }))
+        {
+            return; // the group is being killed
+        }
+
         bool isRepeated = options.Settings.Doors.Count > 0 && why == _told;
         if (!isRepeated && CheckpointLock.IsBusy(why))
         {

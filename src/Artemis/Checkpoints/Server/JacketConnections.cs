@@ -18,6 +18,8 @@ internal sealed class JacketConnections : IDisposable
     internal bool HasDescendants =>
         _all.Values.Any(one => one is { IsLost: false, Slot: not (MemberHead.FirstSlot or MemberHead.InitSlot) });
 
+    internal IEnumerable<int> Pids => _all.Where(one => !one.Value.IsLost).Select(one => one.Key);
+
     internal JacketConnection? this[int pid] => _all.GetValueOrDefault(pid) is { IsLost: false } member ? member : null;
 
     /// <summary>One that has executed another program takes its own place.</summary>

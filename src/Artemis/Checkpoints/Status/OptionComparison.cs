@@ -56,7 +56,6 @@ internal static class OptionComparison
         ("--alone-after", settings.AloneAfterMs == 0 ? "" : $"{settings.AloneAfterMs}ms"),
         ("--space-limit", settings.SpaceLimitOctets == 0 ? "" : $"{settings.SpaceLimitOctets}B"),
         ("--parts", settings.Listen is null ? "" : "true"),
-        ("--crash-exit-codes", string.Join(',', settings.CrashExitCodes ?? [])),
     ];
 
     private static string Sorted(IEnumerable<string> values) =>

@@ -1,14 +1,14 @@
+using Ccr.Artemis.Checkpoints.Status;
+
 namespace Ccr.Artemis;
 
 /// <summary>Finds what the program writes and no checkpoint covers, for the group's status.</summary>
 internal sealed class UncoveredWrites
 {
-    /// <summary>An operator's client connects now and then, and a proxy all the time.</summary>
-    private const long RecentNs = 60_000_000_000;
-
     private readonly UncoveredPaths _uncovered;
 
-    internal UncoveredWrites(GroupFolder folder, GroupSettings settings)
+    /// <inheritdoc cref="OutsideConnections(GroupFolder, GroupSettings, bool)"/>
+    internal UncoveredWrites(GroupFolder folder, GroupSettings settings, bool mayHaveClient = false)
     {
         _uncovered = new UncoveredPaths(folder, settings);
         if (settings.Backup is not null && OutsideList.Of(folder) is { } list)
@@ -27,7 +27,9 @@ internal sealed class UncoveredWrites
             Problems.AddRange(AgainstMove);
         }
 
-        AddConnections(folder, hasDoor: settings.HasOwnNetwork);
+        OutsideConnections connections = new(folder, settings, mayHaveClient);
+        Problems.AddRange(connections.Problem is { } problem ? [problem] : []);
+        Notes.AddRange(connections.Note is { } note ? [note] : []);
         Problems.AddRange(InlineCalls(folder, _uncovered));
     }
 
@@ -66,14 +68,14 @@ internal sealed class UncoveredWrites
                 "Some file changes could not be recorded (full disk, no read permission, or a child without the "
                 + "jacket). They are restored only below --files. Remove the cause, and start the program from the "
                 + "beginning. If everything outside --files may be lost, add --ignore / instead."
-                + (Records(folder, "program-").Select(one => one.Name).ToArray() is [_, ..] programs
+                + (folder.Records("program-").Select(one => one.Name).ToArray() is [_, ..] programs
                     ? $" The jacket was missing in {UncoveredPaths.Quoted(programs)}."
                     : "")),
         ];
 
     /// <summary>Code in an ignored directory may write elsewhere, so --ignore must name the file itself.</summary>
     internal static StatusProblem[] InlineCalls(GroupFolder folder, UncoveredPaths uncovered) =>
-        Records(folder, "code-").Select(one => one.Name).Where(one => !uncovered.IsNamed(one)).ToArray()
+        folder.Records("code-").Select(one => one.Name).Where(one => !uncovered.IsNamed(one)).ToArray()
             is not [_, ..] files || uncovered.IsIgnored("/") ? [] :
         [
             new(
@@ -111,15 +113,6 @@ internal sealed class UncoveredWrites
         }
     }
 
-    /// <summary>The jacket's records of one kind (before/outside.c).</summary>
-    private static IEnumerable<(string Link, string Name)> Records(GroupFolder folder, string prefix) =>
-        from record in Directory.Exists(folder.Connections) ? NamedFiles.Inside(folder.Connections) : []
-        where record.StartsWith(prefix, StringComparison.Ordinal)
-        let link = Path.Combine(folder.Connections, record)
-        let name = NamedFiles.LinkTarget(link)
-        where name is not null
-        select (link, name);
-
     private void AddFiles(OutsideList list, GroupFolder folder)
     {
         Problems.AddRange(Unreplicated(list, _uncovered));
@@ -132,38 +125,5 @@ internal sealed class UncoveredWrites
         }
 
         Problems.AddRange(Unrecorded(folder, _uncovered, 0));
-    }
-
-    /// <summary>Only a door promises that no output is repeated or undone. Without one, this is a note.</summary>
-    private void AddConnections(GroupFolder folder, bool hasDoor)
-    {
-        HashSet<string> bypassing = [], others = [];
-        foreach ((string link, string name) in Records(folder, "to-").Concat(Records(folder, "from-")))
-        {
-            if (_uncovered.IsIgnored(name) || _uncovered.IsIgnored(NamedFiles.RealPath(name)))
-            {
-                continue;
-            }
-
-            // A transaction at a manager can include the checkpoint.
-            bool isCcr = Path.GetFileName(name) is "manager.sock" or "location.sock";
-            bool isCurrent = Path.GetFileName(link).StartsWith("to-", StringComparison.Ordinal)
-                || FileClock.NowNs - FileState.Under(link)?.WrittenNs < RecentNs;
-            (hasDoor && isCurrent && !isCcr ? bypassing : others).Add(name);
-        }
-
-        if (bypassing.Count > 0)
-        {
-            Problems.Add(new(
-                StatusProblem.UncoveredSocket,
-                $"The program bypasses its doors through {UncoveredPaths.Quoted(bypassing)}. A restart would repeat "
-                + "or undo what it has sent there. Use TCP through a door, or run the other process in the group. If "
-                + "that is harmless, add the path to --ignore."));
-        }
-
-        if (others.Count > 0)
-        {
-            Notes.Add($"No checkpoint covers what the program has sent through {UncoveredPaths.Quoted(others)}.");
-        }
     }
 }

@@ -172,6 +172,7 @@ internal sealed class BackupServer : IAsyncDisposable
 
     private GroupStatus Check(GroupStatus empty)
     {
+        NoteMissingDoor();
         Pairing? pairing = Pairing.Read(_options.Folder);
         StatusProblem?[] ofPairing = pairing is null ? [] :
         [
@@ -201,6 +202,18 @@ internal sealed class BackupServer : IAsyncDisposable
             ],
             Notes = isAutomatic ? [] : ["Failover is manual: it needs --take-over, and a witness or a fence."],
         };
+    }
+
+    /// <summary>The finding must outlast the primary, and this process.</summary>
+    private void NoteMissingDoor()
+    {
+        if (_handler.Partner.Current is { } primary && !primary.Has(StatusProblem.NotRunning)
+            && (primary.Has(StatusProblem.UncoveredSocket)
+                && GroupSettings.Read(_options.Folder) is { HasOwnNetwork: false }) is var talks
+            && talks != _options.Folder.PrimaryTalksWithoutDoor)
+        {
+            _options.Folder.PrimaryTalksWithoutDoor = talks;
+        }
     }
 
     /// <summary>The settings arrive with the first checkpoint.</summary>

@@ -8,6 +8,15 @@ public sealed partial class GroupFolder
     /// <summary>The jacket's records of sockets and pipes that lead out of the group (before/outside.h).</summary>
     internal string Connections => In("connections");
 
+    /// <summary>The jacket's records of one kind.</summary>
+    internal IEnumerable<(string Link, string Name)> Records(string prefix) =>
+        from record in Directory.Exists(Connections) ? NamedFiles.Inside(Connections) : []
+        where record.StartsWith(prefix, StringComparison.Ordinal)
+        let link = Path.Combine(Connections, record)
+        let name = NamedFiles.LinkTarget(link)
+        where name is not null
+        select (link, name);
+
     /// <summary>Deletes the records of a run that has ended. The files that it wrote remain the program's.</summary>
     /// <param name="keepsInputs">True if the next run's launcher may have recorded its input already.</param>
     internal void ForgetRun(bool keepsInputs = false)

@@ -57,16 +57,40 @@ public sealed partial class GroupFolder
         set => ValueFile.Write(In("sender"), value);
     }
 
-    /// <summary>For the launcher, which ends all processes when the first one crashes (crash_codes.c).</summary>
-    internal void NoteCrashCodes(int[]? codes)
+    /// <summary>The crashes since a checkpoint, as "CHECKPOINT:PID,-PID", or null. A minus marks a kill.</summary>
+    internal string? CrashedProcesses
     {
-        if (codes is null)
+        get => ValueFile.Read(In("crashed-processes"));
+        set => ValueFile.Write(In("crashed-processes"), value);
+    }
+
+    /// <summary>
+    /// True only if it is certain that this run of a service has told nobody anything: its doors have released no byte,
+    /// and no command has joined it.
+    /// </summary>
+    internal bool IsSilent
+    {
+        get => File.Exists(In("silent"));
+        set => ValueFile.Write(In("silent"), value ? "true" : null);
+    }
+
+    /// <summary>On a backup: whether the primary's program has talked to the outside, and has no door.</summary>
+    internal bool PrimaryTalksWithoutDoor
+    {
+        get => File.Exists(In("without-door"));
+        set => ValueFile.Write(In("without-door"), value ? "true" : null);
+    }
+
+    /// <summary>If true, the launcher ends all processes when the first one fails (launcher/init.c).</summary>
+    internal void NoteSupervised(bool isSupervised)
+    {
+        if (isSupervised)
         {
-            File.Delete(In("crash-codes"));
+            File.WriteAllBytes(In("supervised"), []);
         }
         else
         {
-            File.WriteAllText(In("crash-codes"), $"v1 ,{string.Join(',', codes)},\n");
+            File.Delete(In("supervised"));
         }
     }
 

@@ -14,13 +14,17 @@ public sealed record GroupSettings
     /// <summary>The last number of the home's address in the network of a group on several nodes.</summary>
     internal const int HomeHost = 1;
 
+    internal const int DefaultEveryMs = 1_000;
+
     /// <summary>The number of committed checkpoints to keep for a restart. Older ones are compacted.</summary>
     public int Keep { get; init; } = 3;
 
     /// <summary>The maximum size of the group's segments on disk, in bytes. 0 means no limit.</summary>
     public long SpaceLimitOctets { get; init; }
 
-    /// <summary>The interval between periodic checkpoints. 0 means that they are taken only on request.</summary>
+    /// <summary>
+    /// The interval between periodic checkpoints. 0 means that a group without a door takes them only on request.
+    /// </summary>
     public int EveryMs { get; init; }
 
     /// <summary>
@@ -86,11 +90,6 @@ public sealed record GroupSettings
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     internal ProgramOrigin? Origin { get; init; }
 
-    /// <summary>The codes of --crash-exit-codes, in ascending order, or null.</summary>
-    [JsonInclude]
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-    internal int[]? CrashExitCodes { get; init; }
-
     /// <summary>
     /// Only in a home's order to restart a part: nobody has accepted a loss. A home of 0.7.0 never says so.
     /// </summary>
@@ -106,6 +105,12 @@ public sealed record GroupSettings
 
     /// <summary>Whether 'artemis up' has started the program, or serves it now.</summary>
     internal bool IsService => CommandHash is not null || OwnOptions is not null;
+
+    /// <summary>Whether it is a service behind a door: each end that nobody has asked for is a crash.</summary>
+    internal bool NeverEnds => IsService && Doors.Count > 0;
+
+    /// <summary>The interval between periodic checkpoints, with the default of a group that has a door.</summary>
+    internal int PeriodMs => EveryMs == 0 && Doors.Count > 0 ? DefaultEveryMs : EveryMs;
 
     /// <summary>Null: this is no part.</summary>
     internal PartName? Part => Home is null ? null : new PartName(PartHost, PartTag);
@@ -205,8 +210,7 @@ public sealed record GroupSettings
 /// <summary>How 'artemis up' started a program from its beginning.</summary>
 /// <param name="Directory">The working directory.</param>
 /// <param name="Node">The node, if the group has a backup.</param>
-/// <param name="AfterCrashesAt">When, if the start discarded checkpoints from which the program kept crashing.</param>
-internal sealed record ProgramOrigin(string Directory, string? Node = null, DateTimeOffset? AfterCrashesAt = null);
+internal sealed record ProgramOrigin(string Directory, string? Node = null);
 
 /// <summary>The generated serializer of group.json, which also works in native code.</summary>
 [JsonSourceGenerationOptions(WriteIndented = true)]

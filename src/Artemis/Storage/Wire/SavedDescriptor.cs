@@ -16,6 +16,7 @@ internal enum InputStates
 internal sealed class SavedDescriptor(ProcessResources process, int offset)
 {
     private const uint OpenedByPath = 1, Inherited = 2, Pipe = 3, Listener = 10, Unconnected = 11, Pair = 12;
+    private const uint LostSocket = 13;
     private const uint KindBits = 0xF000, Plain = 0x8000, CharacterDevice = 0x2000, Fifo = 0x1000, Socket = 0xC000;
     private const uint AccessBits = 3, WriteOnly = 1, Appends = 0x400, OnlyPath = 0x200000;
     private const uint Unix = 1, Internet = 2, Internet6 = 10, Datagram = 2;
@@ -42,6 +43,10 @@ internal sealed class SavedDescriptor(ProcessResources process, int offset)
     internal bool IsAppendedTo => this[LayoutField.Capture] != 0 && (this[LayoutField.Flags] & Appends) != 0;
 
     internal string? FifoPath => this[LayoutField.Type] == Pipe && Path is ['/', ..] path ? path : null;
+
+    /// <summary>A connection by a Unix socket whose other end is outside the group, or closed.</summary>
+    internal bool IsOutsideUnixStream => this[LayoutField.Type] == LostSocket && this[LayoutField.Domain] == Unix
+        && this[LayoutField.SocketType] != Datagram;
 
     internal bool IsWritable => (this[LayoutField.Flags] & AccessBits) != 0;
 

@@ -2,12 +2,12 @@
 #include "ccr_guard.h"
 #include <fcntl.h>
 #include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <sys/stat.h>
 #include "common.h"
 #include "outside.h"
 #include "presence.h"
 #include "spare.h"
+#include "tcp_peers.h"
 
 #define SAVED_MARKER "before/ccr"
 #define OUTSIDE_MARKER "before/ccr-outside"
@@ -15,13 +15,8 @@
 #define ADVICE "Reach databases over TCP through an outbound door (--door GROUP:5432=HOST:5432), or run them in the " \
                "group."
 
-union address {
-    struct sockaddr_in6 six;
-    struct sockaddr_in four;
-};
-
 /* Of this process. They are part of its checkpoints. */
-static bool is_ccr, is_saved, has_outside_socket;
+static bool is_ccr, is_saved;
 
 /* Without the directory there is no checkpoint, and nothing to mark. */
 static bool mark(const char *name)
@@ -53,12 +48,12 @@ static bool is_exposed(void)
     return COMMON->has_ccr && COMMON->has_left_group;
 }
 
-/* A marker would not reach the backup, which could still restore an old log. */
-static bool has_backup(void)
+/* A marker would not reach the backup, which could still restore an old log. It would also stop a door's output. */
+static bool needs_checkpoints(void)
 {
     char path[GROUP_PATH_BYTES];
     in_group_folder(path, BACKUP_MARKER);
-    return RAW(SYS_access, path, 0) != -ENOENT;
+    return COMMON->has_own_network || RAW(SYS_access, path, 0) != -ENOENT;
 }
 
 static bool deny_without_door(void)
@@ -69,7 +64,7 @@ static bool deny_without_door(void)
 
 static bool invalidate_if_exposed(void)
 {
-    if (is_exposed() && has_backup())
+    if (is_exposed() && needs_checkpoints())
         return deny_without_door();
     return !is_exposed() || mark(OUTSIDE_MARKER) ||
            deny("jacket: this Ccr application may not connect outside its group, because the group's checkpoints "
@@ -82,42 +77,16 @@ void jacket_note_ccr(void)
         return;
     is_ccr = true;
     COMMON->has_ccr = 1;
-    if (has_outside_socket)
-        COMMON->has_left_group = 1;
     if (!invalidate_if_exposed())
         RAW(SYS_exit_group, 74); /* the connection exists already */
 }
 
 void ccr_guard_listening(int fd)
 {
-    union address own = {0};
+    struct sockaddr_in own = {0}; /* IPv6 has the port at the same place */
     RAW(SYS_getsockname, fd, &own, &(socklen_t){sizeof own});
-    if (own.four.sin_family == AF_INET || own.four.sin_family == AF_INET6)
-        COMMON->listens_on[own.four.sin_port] = 1;
-}
-
-/* The kernel connects to a local address from that same address, or within 127.0.0.0/8. */
-static bool is_local(const union address *own, const union address *peer)
-{
-    if (peer->four.sin_family == AF_INET)
-        return own->four.sin_addr.s_addr == peer->four.sin_addr.s_addr || (peer->four.sin_addr.s_addr & 0xff) == 127;
-    const struct in6_addr *host = &peer->six.sin6_addr;
-    return IN6_ARE_ADDR_EQUAL(&own->six.sin6_addr, host) || (IN6_IS_ADDR_V4MAPPED(host) && host->s6_addr[12] == 127);
-}
-
-static bool tcp_leaves(int fd)
-{
-    uint8_t state = TCP_CLOSE; /* the first byte of struct tcp_info */
-    union address own = {0}, peer = {0};
-    socklen_t length = sizeof own;
-    if (COMMON->has_own_network)
-        return false;
-    RAW(SYS_getsockopt, fd, IPPROTO_TCP, TCP_INFO, &state, &(socklen_t){sizeof state});
-    if (state == TCP_CLOSE) /* it was refused, or is not TCP */
-        return false;
-    RAW(SYS_getsockname, fd, &own, &length);
-    RAW(SYS_getsockopt, fd, SOL_SOCKET, SO_PEERNAME, &peer, &length);
-    return !COMMON->listens_on[peer.four.sin_port] || !is_local(&own, &peer);
+    if (own.sin_family == AF_INET || own.sin_family == AF_INET6)
+        COMMON->listens_on[own.sin_port] = 1;
 }
 
 /* A listener in another PID namespace has the ID 0. A datagram socket has no user. */
@@ -135,13 +104,10 @@ bool ccr_guard_allows(int fd, const struct sockaddr *address, socklen_t length)
     bool is_unix = address->sa_family == AF_UNIX;
     if (!(is_unix ? unix_leaves(fd, address, length) : tcp_leaves(fd)))
         return true;
-    bool may_reach_database = is_ccr || !is_unix; /* another process may be a connection pooler */
-    if (may_reach_database && COMMON->has_ccr && (COMMON->has_own_network || has_backup()))
+    if (COMMON->has_ccr && needs_checkpoints()) /* in any process, because it may be a connection pooler */
         return deny_without_door();
-    has_outside_socket = true;
     outside_connected(address, length);
-    if (may_reach_database)
-        COMMON->has_left_group = 1;
+    COMMON->has_left_group = 1;
     return invalidate_if_exposed();
 }
 

@@ -9,6 +9,7 @@
 #include "known.h"
 #include "note.h"
 #include "presence.h"
+#include "spare.h"
 #include "syscalls.h"
 
 enum { NAME_BYTES = 512, RECORDS_MAX = 1024 };
@@ -54,6 +55,11 @@ static bool record(const char *direction, const char *name)
     RAW(SYS_mkdir, directory, 0700);
     error = RAW(SYS_symlink, name, link);
     KEEPER->connections += error == 0;
+    if (!error) { /* a restart after a power failure must find it too */
+        long opened = RAW_SPARE(SYS_openat, AT_FDCWD, directory, O_DIRECTORY | O_CLOEXEC, 0);
+        RAW(SYS_fsync, opened);
+        RAW(SYS_close, opened);
+    }
     return error == 0 || error == -EEXIST;
 }
 
@@ -99,7 +105,7 @@ static void record_unix(const char *direction, const struct sockaddr *address, s
     record(direction, text);
 }
 
-static void record_internet(const struct sockaddr *address)
+static void record_internet(const char *direction, const struct sockaddr *address)
 {
     char text[64];
     struct writer writer = write_to(text, sizeof text);
@@ -115,7 +121,7 @@ static void record_internet(const struct sockaddr *address)
     }
     write_text(&writer, is_four ? ":" : "]:");
     write_number(&writer, __builtin_bswap16(four->sin_port), 10);
-    record("to-", text);
+    record(direction, text);
 }
 
 void outside_connected(const struct sockaddr *address, socklen_t length)
@@ -123,7 +129,17 @@ void outside_connected(const struct sockaddr *address, socklen_t length)
     if (address->sa_family == AF_UNIX)
         record_unix("to-", address, length);
     else if (address->sa_family == AF_INET || address->sa_family == AF_INET6)
-        record_internet(address);
+        record_internet("to-", address);
+}
+
+void outside_client_at(const struct sockaddr *listener)
+{
+    record_internet("from-", listener);
+}
+
+void outside_datagram(const struct sockaddr *address)
+{
+    record_internet("udp-", address);
 }
 
 void outside_accepted(int fd)

@@ -14,6 +14,8 @@ bool is_system_service(const struct sockaddr *address, socklen_t length);
 /* The peer of this connection is known to be outside. */
 void outside_connected(const struct sockaddr *address, socklen_t length);
 void outside_accepted(int fd);
+void outside_client_at(const struct sockaddr *listener);
+void outside_datagram(const struct sockaddr *address);
 
 /* The kernel does not tell who reads a datagram socket or a named pipe. One that the group created counts as inside. */
 void outside_created(const char *path);

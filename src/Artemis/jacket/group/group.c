@@ -17,6 +17,7 @@
 #include "made_queues.h"
 #include "notes.h"
 #include "plan.h"
+#include "process_table.h"
 #include "queues.h"
 #include "restore.h"
 #include "restore_captures.h"
@@ -196,6 +197,18 @@ EXPORTED void jacket_group_died(struct group_call *call)
     for (uint32_t i = 0; i < COMMON->queue_count; i++)
         if (queue_open(&COMMON->queues[i]) >= 0)
             RAW(SYS_mq_unlink, COMMON->queues[i].name);
+}
+
+EXPORTED void jacket_group_reaped(struct group_call *call)
+{
+    if (map_memory(call))
+        process_reaped(call->pid, call->value);
+}
+
+EXPORTED void jacket_group_signalling(struct group_call *call)
+{
+    if (map_memory(call))
+        process_signalling(call->pid, call->value);
 }
 
 /* Programs remember the ids of children that have ended: new ones must not get them soon. */

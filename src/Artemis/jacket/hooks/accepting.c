@@ -4,8 +4,10 @@
 #include "common.h"
 #include "outside.h"
 #include "passing.h"
+#include "process_table.h"
 #include "syscalls.h"
 #include "tcp_buffers.h"
+#include "tcp_peers.h"
 
 static void note_hook(int listener)
 {
@@ -23,9 +25,14 @@ void listening(int fd)
 int accepted(int fd, int listener, struct sockaddr *address, socklen_t *octets, socklen_t room, int flags)
 {
     struct ucred peer;
-    if (fd < 0 || !jacket_is_on() ||
-        RAW(SYS_getsockopt, fd, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){sizeof peer}) < 0 || peer.uid == -1u)
-        return fd; /* only a UNIX socket has a user at its other end */
+    if (fd < 0 || !jacket_is_on())
+        return fd;
+    if ((room >= sizeof address->sa_family && address->sa_family != AF_UNIX) ||
+        RAW(SYS_getsockopt, fd, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){sizeof peer}) < 0 || peer.uid == -1u) {
+        process_serves(fd, ROLE_WORKER); /* only a UNIX socket has a user at its other end */
+        tcp_accepted(fd, listener);
+        return fd;
+    }
     note_hook(listener);
     if (!peer.pid)
         outside_accepted(fd);

@@ -13,7 +13,10 @@
 #include "ccr_guard.h"
 #include "notes.h"
 #include "outside.h"
+#include "process_table.h"
 #include "routing.h"
+#include "tcp_peers.h"
+#include "udp_peers.h"
 #include "socket_notes.h"
 
 #include <netinet/in.h>
@@ -144,8 +147,10 @@ HOOK int recvmmsg(int descriptor, struct mmsghdr *messages, unsigned count, int 
 
 HOOK int sendmmsg(int descriptor, struct mmsghdr *messages, unsigned count, int flags)
 {
-    for (unsigned i = 0; messages && i < count; i++)
+    for (unsigned i = 0; messages && i < count; i++) {
         outside_sending(messages[i].msg_hdr.msg_name, messages[i].msg_hdr.msg_namelen);
+        udp_sending(descriptor, messages[i].msg_hdr.msg_name, messages[i].msg_hdr.msg_namelen);
+    }
     TRANSFER(int, SO_SNDTIMEO, sendmmsg(descriptor, messages, count, flags));
 }
 
@@ -181,7 +186,10 @@ static int connect_guarded(bool is_alias, int descriptor, const struct sockaddr 
     struct sockaddr_storage room;
     struct watch watch = watch_begin();
     address = routed(address, octets, &room);
+    uint16_t port = tcp_connecting(descriptor, address, octets);
     int result = connect_patiently(is_alias, descriptor, address, octets);
+    tcp_connected(descriptor, port);
+    udp_bound(descriptor);
     bool is_begun = result == 0 || errno == EINPROGRESS || errno == EINTR;
     if (is_begun && jacket_is_on() && !ccr_guard_allows(descriptor, address, octets)) {
         real()->shutdown(descriptor, SHUT_RDWR);
@@ -329,9 +337,19 @@ HOOK ssize_t recv(int descriptor, void *buffer, size_t octets, int flags)
     return recvfrom(descriptor, buffer, octets, flags, NULL, NULL);
 }
 
-HOOK ssize_t recvmsg(int descriptor, struct msghdr *message, int flags)
+static ssize_t receive_message(int descriptor, struct msghdr *message, int flags)
 {
     TRANSFER(ssize_t, SO_RCVTIMEO, recvmsg(descriptor, message, flags));
+}
+
+HOOK ssize_t recvmsg(int descriptor, struct msghdr *message, int flags)
+{
+    ssize_t result = receive_message(descriptor, message, flags);
+    const struct cmsghdr *control = result >= 0 ? CMSG_FIRSTHDR(message) : NULL;
+    if (control && control->cmsg_level == SOL_SOCKET && control->cmsg_type == SCM_RIGHTS &&
+        control->cmsg_len >= CMSG_LEN(sizeof(int)))
+        process_serves(((const int *)(control + 1))[0], ROLE_WORKER);
+    return result;
 }
 
 HOOK ssize_t sendto(int descriptor, const void *buffer, size_t octets, int flags, const struct sockaddr *address,
@@ -339,6 +357,7 @@ HOOK ssize_t sendto(int descriptor, const void *buffer, size_t octets, int flags
 {
     struct transfer transfer = transfer_begin(descriptor, SO_SNDTIMEO);
     ssize_t result;
+    udp_sending(descriptor, address, address_octets);
     do
         result = real()->sendto(descriptor, buffer, octets, flags, address, address_octets);
     while (transfer_again(&transfer, result));
@@ -359,6 +378,8 @@ HOOK ssize_t sendmsg(int descriptor, const struct msghdr *message, int flags)
 {
     struct transfer transfer = transfer_begin(descriptor, SO_SNDTIMEO);
     ssize_t result;
+    if (message)
+        udp_sending(descriptor, message->msg_name, message->msg_namelen);
     do
         result = real()->sendmsg(descriptor, message, flags);
     while (transfer_again(&transfer, result));

@@ -5,6 +5,7 @@
  */
 #define _GNU_SOURCE
 #include "real.h"
+#include "process_table.h"
 #include "reserved_signals.h"
 
 typedef void (*full_handler)(int, siginfo_t *, void *);
@@ -13,11 +14,13 @@ __thread uint64_t handlers_run __attribute__((tls_model("initial-exec")));
 
 /* What the program set, by signal number; the kernel holds count_and_run for all that are functions. */
 static full_handler programs[_NSIG];
+static bool lacks_info[_NSIG]; /* the program has not asked for SA_SIGINFO, and the jacket has */
 
 /* Called with what the kernel gives any handler; one that takes only the number leaves the rest unread. */
 static void count_and_run(int number, siginfo_t *info, void *context)
 {
     handlers_run++;
+    process_signalled(number, info, context);
     programs[number](number, info, context);
 }
 
@@ -35,6 +38,14 @@ static bool is_countable(int number)
 static full_handler as_program_knows(int number, full_handler seen, full_handler before)
 {
     return is_countable(number) && seen == count_and_run ? before : seen;
+}
+
+/* See is_request_to_end. */
+static void ask_for_sender(int number, struct sigaction *action)
+{
+    lacks_info[number] = !(action->sa_flags & SA_SIGINFO);
+    action->sa_flags |= SA_SIGINFO;
+    sigaddset(&action->sa_mask, JACKET_SIGNAL);
 }
 
 static int jacket_signal_action(int number, const struct sigaction *action, struct sigaction *old)
@@ -56,15 +67,22 @@ HOOK int sigaction(int number, const struct sigaction *action, struct sigaction 
         return jacket_signal_action(number, action, old);
     struct sigaction ours;
     full_handler before = is_countable(number) ? programs[number] : NULL;
+    bool lacked_info = is_request_to_end(number) && lacks_info[number];
     if (action) {
         ours = *action;
         without_jacket(&action->sa_mask, &ours.sa_mask);
         if (is_countable(number) && is_function(ours.sa_handler)) {
             programs[number] = ours.sa_sigaction;
             ours.sa_sigaction = count_and_run;
+            if (is_request_to_end(number))
+                ask_for_sender(number, &ours);
         }
     }
     int result = real()->sigaction(number, action ? &ours : NULL, old);
+    if (result == 0 && old && old->sa_sigaction == count_and_run && is_request_to_end(number)) {
+        old->sa_flags &= lacked_info ? ~SA_SIGINFO : ~0;
+        sigdelset(&old->sa_mask, JACKET_SIGNAL);
+    }
     if (result == 0 && old)
         old->sa_sigaction = as_program_knows(number, old->sa_sigaction, before);
     if (result != 0 && before)
@@ -85,6 +103,11 @@ static signal_function by_older(signal_function (*older)(int, signal_function), 
     if (counted)
         programs[number] = (full_handler)(void *)handler;
     signal_function seen = older(number, counted ? (signal_function)(void *)count_and_run : handler);
+    struct sigaction now;
+    if (seen != SIG_ERR && counted && is_request_to_end(number) && real()->sigaction(number, NULL, &now) == 0) {
+        ask_for_sender(number, &now);
+        real()->sigaction(number, &now, NULL);
+    }
     if (seen == SIG_ERR && before)
         programs[number] = before;
     return (signal_function)(void *)as_program_knows(number, (full_handler)(void *)seen, before);

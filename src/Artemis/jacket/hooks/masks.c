@@ -30,8 +30,15 @@ HOOK int pthread_sigmask(int how, const sigset_t *set, sigset_t *old)
 /* A wait for all signals would swallow ours, blocked or not. */
 HOOK int sigwait(const sigset_t *set, int *number)
 {
-    sigset_t copy;
-    return real()->sigwait(without_jacket(set, &copy), number);
+    int error = errno;
+    int result = sigwaitinfo(set, NULL);
+    while (result < 0 && errno == EINTR)
+        result = sigwaitinfo(set, NULL);
+    int failure = result < 0 ? errno : 0;
+    if (!failure)
+        *number = result;
+    errno = error;
+    return failure;
 }
 
 HOOK int signalfd(int descriptor, const sigset_t *set, int flags)

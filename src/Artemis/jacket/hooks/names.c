@@ -6,6 +6,7 @@
 #include "keep_metadata.h"
 #include "links.h"
 #include "outside.h"
+#include "udp_peers.h"
 #include "renames.h"
 #include "names.h"
 
@@ -147,8 +148,11 @@ HOOK int bind(int descriptor, const struct sockaddr *address, socklen_t octets)
     size_t before = offsetof(struct sockaddr_un, sun_path);
     if (address && octets > before && octets <= sizeof(struct sockaddr_un) && address->sa_family == AF_UNIX)
         memcpy(path, (const char *)address + before, octets - before);
-    if (!*path) /* another kind, or a name outside the file system */
-        return real()->bind(descriptor, address, octets);
+    if (!*path) { /* another kind, or a name outside the file system */
+        int result = real()->bind(descriptor, address, octets);
+        udp_bound(descriptor);
+        return result;
+    }
     struct change change = change_begin();
     if (change.is_held) {
         keep_name(&change, AT_FDCWD, path, NAME_GIVEN);

@@ -46,6 +46,7 @@
 #include <sys/time.h>
 #include <sys/times.h>
 #include <sys/uio.h>
+#include <sys/wait.h>
 #include <sys/xattr.h>
 #include <time.h>
 #include <unistd.h>
@@ -83,7 +84,8 @@ extern __typeof__(posix_spawn) pidfd_spawn, pidfd_spawnp;
 FILE *_IO_fopen(const char *path, const char *mode);
 
 #define REAL_FUNCTIONS(X) \
-    X(sigprocmask) X(pthread_sigmask) X(sigaction) X(signal) X(sigset) X(sigsuspend) X(sigwait) X(sigwaitinfo) \
+    X(sigprocmask) X(pthread_sigmask) X(sigaction) X(signal) X(sigset) X(sigsuspend) X(sigwaitinfo) \
+    X(kill) X(killpg) X(sigqueue) X(wait4) X(waitid) \
     X(sigtimedwait) X(signalfd) X(poll) X(ppoll) X(select) X(pselect) X(epoll_wait) X(epoll_pwait) X(epoll_pwait2) \
     X(nanosleep) X(clock_nanosleep) X(pause) X(sem_timedwait) X(sem_clockwait) X(clock_gettime) X(getrusage) X(times) \
     X(read) X(readv) X(write) X(writev) X(recv) X(recvfrom) X(recvmsg) X(recvmmsg) X(send) X(sendto) X(sendmsg) \

@@ -1,6 +1,7 @@
 /* Sleeps, and waits for signals and semaphores: a checkpoint neither shortens nor lengthens them. */
 #define _GNU_SOURCE
 #include "real.h"
+#include "process_table.h"
 #include "cpu_clocks.h"
 
 enum { MICROSECONDS = 1000000 };
@@ -126,7 +127,9 @@ HOOK int pause(void)
 HOOK int sigtimedwait(const sigset_t *set, siginfo_t *info, const struct timespec *timeout)
 {
     sigset_t copy;
+    siginfo_t own;
     set = without_jacket(set, &copy);
+    info = info ? info : &own;
     struct watch watch = watch_begin();
     struct deadline deadline = deadline_in(timeout);
     int result = real()->sigtimedwait(set, info, timeout);
@@ -134,6 +137,8 @@ HOOK int sigtimedwait(const sigset_t *set, siginfo_t *info, const struct timespe
         struct timespec left = deadline.limited ? time_left(&deadline) : (struct timespec){0};
         result = real()->sigtimedwait(set, info, deadline.limited ? &left : NULL);
     }
+    if (result > 0)
+        process_signalled(result, info, NULL);
     return result;
 }
 

@@ -4,6 +4,7 @@
 #include "shared_with_traps.h"
 #include "accepting.h"
 #include "ccr_guard.h"
+#include "process_table.h"
 #include "socket_notes.h"
 #include "syscalls.h"
 #include "text.h"
@@ -32,6 +33,8 @@ HOOK int listen(int fd, int backlog)
     int result = real()->listen(fd, backlog);
     if (jacket_is_on()) /* an unbound socket has a port only now */
         ccr_guard_listening(fd);
+    if (result == 0)
+        process_serves(fd, ROLE_LISTENER);
     return result;
 }
 

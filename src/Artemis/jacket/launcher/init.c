@@ -15,6 +15,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdbool.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
@@ -94,6 +95,19 @@ static bool died(int status)
     return number && number != SIGHUP && number != SIGINT && number != SIGTERM && number != SIGPIPE;
 }
 
+/*
+ * Under 'up', any failure is a crash. Without a door, one that follows a request to end is not. The server removes the
+ * file before it terminates the program, so that all processes can finish their shutdown.
+ */
+static bool has_failed(const struct options *options, int code)
+{
+    char *path = beside_socket(options, "supervised");
+    bool is_supervised = access(path, F_OK) == 0;
+    free(path);
+    bool was_asked = code == 128 + SIGHUP || code == 128 + SIGINT || code == 128 + SIGTERM;
+    return is_supervised && code && (options->network == NETWORK_DOORS || !was_asked);
+}
+
 /* False when nobody is left to reap. */
 static bool reap(const struct options *options, struct group_call *group, int channel)
 {
@@ -103,12 +117,17 @@ static bool reap(const struct options *options, struct group_call *group, int ch
     while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
         int code = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
         joiners_reaped(pid, code);
-        if (pid != group->first)
+        if (pid != group->first) {
+            group->pid = pid;
+            group->value = status;
+            if (status)
+                call_library(options, "jacket_group_reaped", group);
             continue;
+        }
         group->first = 0;
         group->status = code;
         was_asked = WIFSIGNALED(status);
-        if (died(status) || is_crash_code(options, code)) {
+        if (died(status) || has_failed(options, code)) {
             kill(-1, SIGKILL);
             call_library(options, "jacket_group_died", group);
             return false;

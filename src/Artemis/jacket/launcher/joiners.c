@@ -199,12 +199,17 @@ static void admit(struct joiner *one, const struct options *options, struct grou
 }
 
 /* A key means the whole process group. The command lives on when its caller is killed, as the first program does. */
-static void pass_on(struct joiner *one)
+static void pass_on(struct joiner *one, const struct options *options, struct group_call *group)
 {
     struct notice notice;
-    if (recv(one->channel, &notice, sizeof notice, MSG_DONTWAIT) != sizeof notice)
+    if (recv(one->channel, &notice, sizeof notice, MSG_DONTWAIT) != sizeof notice) {
         let_go(one);
-    else if (notice.code == SI_QUEUE)
+        return;
+    }
+    group->pid = -one->pid;
+    group->value = notice.signal;
+    call_library(options, "jacket_group_signalling", group); /* its end is no crash then */
+    if (notice.code == SI_QUEUE)
         sigqueue(one->pid, notice.signal, (union sigval){.sival_ptr = (void *)(intptr_t)notice.value});
     else if (notice.code != SI_KERNEL || kill(-one->pid, notice.signal) != 0)
         kill(one->pid, notice.signal);
@@ -229,7 +234,7 @@ void joiners_serve(const struct pollfd *waits, const struct options *options, st
 {
     for (unsigned i = 0; i < places; i++)
         if (waits[1 + i].revents && joiners[i].pid)
-            pass_on(&joiners[i]);
+            pass_on(&joiners[i], options, group);
         else if (waits[1 + i].revents)
             admit(&joiners[i], options, group);
     if (waits[0].revents)

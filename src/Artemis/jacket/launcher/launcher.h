@@ -78,9 +78,6 @@ char *join(const char *first, const char *second, const char *third);
 char *beside_socket(const struct options *options, const char *name); /* in the group's folder */
 size_t count_of(char *const *strings);
 
-/* crash_codes.c */
-int is_crash_code(const struct options *options, int code);
-
 /* inputs.c. The first comes before the program starts, and the last when the descriptor of the second is readable. */
 void watch_inputs(const struct options *options, int only_standard);
 int input_events(void);

@@ -17,6 +17,7 @@
 #include "restore_epoll.h"
 #include "restore_numbers.h"
 #include "syscalls.h"
+#include "udp_peers.h"
 #include "text.h"
 
 #define KERNEL_LARGEFILE 0100000 /* the C library defines O_LARGEFILE as 0 */
@@ -161,6 +162,7 @@ long make_socket(const struct descriptor *descriptor)
     }
     if (descriptor->peer_length && descriptor->domain != AF_UNIX) /* those get their messages first */
         RAW(SYS_connect, fd, descriptor->peer_address, descriptor->peer_length);
+    udp_bound((int)fd);
     return fd;
 }
 

@@ -29,6 +29,7 @@
 #include "spare.h"
 #include "start.h"
 #include "stopped.h"
+#include "process_table.h"
 #include "syscalls.h"
 #include "sysv_undo.h"
 #include "text.h"
@@ -62,6 +63,7 @@ static bool take(void)
         keep_from_here();
     captures_tell();
     ccr_guard_saved();
+    process_enter();
     outside_saved();
     ARENA->must_be_full = 1; /* from here on the marks of changed pages are used up */
     if (!tracking_scan(full))

@@ -17,6 +17,7 @@
 #include "removed_folders.h"
 #include "signals.h"
 #include "spare.h"
+#include "process_table.h"
 #include "syscalls.h"
 #include "text.h"
 #include "threads.h"
@@ -151,6 +152,7 @@ static void settings_restore(const struct process_state *state)
         write_score(state->memory_score);
     register_barriers(state->barriers);
     ccr_guard_restored();
+    process_enter();
     outside_restored();
     landlock_restored();
     if (state->locked_memory & MCL_FUTURE) /* each existing region has its own attribute */

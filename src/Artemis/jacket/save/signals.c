@@ -9,6 +9,7 @@
 #include "arena.h"
 #include "held.h"
 #include "plan.h"
+#include "process_table.h"
 #include "syscalls.h"
 #include "text.h"
 
@@ -163,10 +164,17 @@ void signals_add_missed(uint32_t thread, const siginfo_t *info)
     sent->info = *info;
 }
 
+/* It has ended the program once, and would end each restart too. */
+static bool has_ended_program(const struct sent_signal *sent)
+{
+    return is_request_to_end((int)sent->number) && is_from_outside(&sent->info);
+}
+
 void signals_restore(uint32_t process, uint32_t thread)
 {
     const struct sent_signal *sent = PLAN_AT(SECTION_SIGNALS, struct sent_signal);
     for (uint64_t i = 0; i < PLAN_COUNT(SECTION_SIGNALS, struct sent_signal); i++)
-        if (sent[i].thread == thread || (sent[i].thread == SENT_TO_PROCESS && thread == process))
+        if ((sent[i].thread == thread || (sent[i].thread == SENT_TO_PROCESS && thread == process)) &&
+            !has_ended_program(&sent[i]))
             signal_deliver(&sent[i], process);
 }

@@ -11,6 +11,7 @@
 #include "links.h"
 #include "names.h"
 #include "outside.h"
+#include "udp_peers.h"
 #include "renames.h"
 #include "watched.h"
 #include "writes.h"
@@ -138,7 +139,9 @@ static long bind_socket(struct call *call)
     size_t length = (socklen_t)call->argument[2] - sizeof address->sun_family;
     if (address && length < sizeof path && address->sun_family == AF_UNIX)
         copy_octets(path, address->sun_path, length);
-    return *path ? change_name(call, (struct name){AT_FDCWD, path}, NAME_GIVEN) : perform(call);
+    long result = *path ? change_name(call, (struct name){AT_FDCWD, path}, NAME_GIVEN) : perform(call);
+    udp_bound((int)call->argument[0]);
+    return result;
 }
 
 static enum metadata_aspect aspect_of(const struct call *call)

@@ -51,7 +51,7 @@ __asm__(".pushsection .text\n .globl syscall\n .type syscall, @function\n syscal
         DIVERT(SYS_fsetxattr) DIVERT(SYS_removexattr) DIVERT(SYS_lremovexattr) DIVERT(SYS_fremovexattr)
         DIVERT(SYS_chown) DIVERT(SYS_lchown) DIVERT(SYS_fchown) DIVERT(SYS_fchownat)
         DIVERT(SYS_execve) DIVERT(SYS_execveat) DIVERT(SYS_madvise) DIVERT(SYS_process_madvise)
-        DIVERT(SYS_timer_create)
+        DIVERT(SYS_timer_create) DIVERT(SYS_kill) DIVERT(SYS_pidfd_send_signal)
         DIVERT(SYS_landlock_restrict_self)
         ANNOUNCE(SYS_mmap) ANNOUNCE(SYS_mprotect) ANNOUNCE(SYS_pkey_mprotect) ANNOUNCE(SYS_shmat) ANNOUNCE(SYS_prctl)
         ANNOUNCE(SYS_seccomp) ANNOUNCE(SYS_clone) ANNOUNCE(SYS_clone3) ANNOUNCE(SYS_fork) ANNOUNCE(SYS_vfork)

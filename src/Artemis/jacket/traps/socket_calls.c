@@ -6,10 +6,13 @@
 #include "ccr_guard.h"
 #include "outside.h"
 #include "presence.h"
+#include "process_table.h"
 #include "routing.h"
 #include "shared_with_traps.h"
 #include "socket_notes.h"
+#include "tcp_peers.h"
 #include "text.h"
+#include "udp_peers.h"
 
 /* Go listens with Multipath TCP since 1.24, and falls back to TCP. Only that can be saved. */
 static long hide_multipath(struct call *call)
@@ -23,7 +26,7 @@ static long accept_connection(struct call *call)
     struct sockaddr *address = (struct sockaddr *)call->argument[1];
     socklen_t *length = (socklen_t *)call->argument[2], room = address && length ? *length : 0;
     long fd = perform(call);
-    if (fd < 0 || (room >= sizeof address->sa_family && address->sa_family != AF_UNIX))
+    if (fd < 0)
         return fd;
     int flags = call->number == SYS_accept4 ? (int)call->argument[3] : 0;
     return accepted((int)fd, (int)call->argument[0], address, length, room, flags);
@@ -35,7 +38,10 @@ static long connect_socket(struct call *call)
     uint64_t generation = jacket_generation();
     struct sockaddr_storage room;
     call->argument[1] = (long)routed((const struct sockaddr *)call->argument[1], (socklen_t)call->argument[2], &room);
+    uint16_t port = tcp_connecting(fd, (const struct sockaddr *)call->argument[1], (socklen_t)call->argument[2]);
     long result = perform(call);
+    tcp_connected(fd, port);
+    udp_bound(fd);
     if ((result == 0 || result == -EINPROGRESS || result == -EINTR) && jacket_is_on() &&
         !ccr_guard_allows(fd, (const struct sockaddr *)call->argument[1], (socklen_t)call->argument[2])) {
         RAW(SYS_shutdown, fd, SHUT_RDWR);
@@ -52,6 +58,8 @@ static long listen_on(struct call *call)
     listening((int)call->argument[0]);
     long result = perform(call);
     ccr_guard_listening((int)call->argument[0]); /* an unbound socket has a port only now */
+    if (result == 0)
+        process_serves((int)call->argument[0], ROLE_LISTENER);
     return result;
 }
 
@@ -85,6 +93,7 @@ static long get_address(struct call *call)
 
 static long send_to_address(struct call *call)
 {
+    udp_sending((int)call->argument[0], (const struct sockaddr *)call->argument[4], (socklen_t)call->argument[5]);
     long result = perform(call);
     if (result >= 0)
         outside_sending((const struct sockaddr *)call->argument[4], (socklen_t)call->argument[5]);
@@ -94,6 +103,11 @@ static long send_to_address(struct call *call)
 static long send_messages(struct call *call)
 {
     const struct mmsghdr *messages = (const struct mmsghdr *)call->argument[1]; /* each begins with a msghdr */
+    if (!messages)
+        return perform(call);
+    unsigned count = call->number == SYS_sendmmsg ? (unsigned)call->argument[2] : 1;
+    for (unsigned i = 0; i < count; i++)
+        udp_sending((int)call->argument[0], messages[i].msg_hdr.msg_name, messages[i].msg_hdr.msg_namelen);
     long result = perform(call), sent = call->number == SYS_sendmmsg ? result : result >= 0;
     for (long i = 0; i < sent; i++)
         outside_sending(messages[i].msg_hdr.msg_name, messages[i].msg_hdr.msg_namelen);

@@ -7,6 +7,7 @@ namespace Ccr.Os;
 internal static partial class Libc
 {
     internal const int SigKill = 9;
+    internal const short PollIn = 1;
     internal const int OpenFilesLimit = 7; // RLIMIT_NOFILE
 
     internal const int ProtRead = 1;
@@ -38,6 +39,16 @@ internal static partial class Libc
 
     [LibraryImport("libc")]
     internal static partial int madvise(nint address, nuint length, int advice);
+
+    [LibraryImport("libc", SetLastError = true)]
+    internal static partial int poll(Span<PollDescriptor> descriptors, nuint count, int timeoutMs);
+
+    [LibraryImport("libc", SetLastError = true)]
+    internal static partial int ioctl(SafeHandle file, nuint request, Span<int> argument);
+
+    /// <summary>struct pollfd.</summary>
+    [StructLayout(LayoutKind.Sequential)]
+    internal readonly record struct PollDescriptor(int Descriptor, short Wanted, short Happened = 0);
 
     /// <summary>struct rlimit of a 64-bit Linux.</summary>
     [StructLayout(LayoutKind.Sequential)]

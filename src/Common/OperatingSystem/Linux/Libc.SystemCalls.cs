@@ -45,6 +45,9 @@ internal static partial class Libc
     internal static int tgkill(int pid, int thread, int signal) =>
         s_numbers is null ? Glibc.tgkill(pid, thread, signal) : (int)syscall(s_numbers.TgKill, pid, thread, signal);
 
+    /// <summary>The call has the same number on all processors.</summary>
+    internal static int pidfd_open(int pid) => (int)syscall(434, pid, 0, 0);
+
     internal static nint getdents64(SafeFileHandle folder, byte[] entries, nint length) => s_numbers is null
         ? Glibc.getdents64(folder, entries, length)
         : syscall(s_numbers.GetDents64, folder, entries, length);

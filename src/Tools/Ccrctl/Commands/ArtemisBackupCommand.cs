@@ -191,8 +191,11 @@ internal static class ArtemisBackupCommand
             string? fence = isSwitchover ? null : backup.Fence;
             string lost = $"ccrctl: '{backup.Folder.Name}' "
                 + (isSwitchover ? "is being switched over" : $"has been silent for {silence.TotalSeconds:0.#} s");
-            string? whyNot = server.HasWitness || (fence is null && !isSwitchover)
-                ? await server.ClaimAsync(silence, cancellation)
+            string? whyNot = !isSwitchover && options.Service is { AcceptsLoss: false }
+                && backup.Folder.PrimaryTalksWithoutDoor
+                ? "The program has talked to the outside without a door, and a failover would repeat or undo that. "
+                    + $"To resume it here anyway, repeat this command with {RestartLosses.Flag}."
+                : server.HasWitness || (fence is null && !isSwitchover) ? await server.ClaimAsync(silence, cancellation)
                 : server.Loss;
             if (whyNot is null)
             {

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Ccr.Artemis;
 using Ccr.Client;
+using Ccr.Protocol.Names;
 using Spectre.Console;
 
 namespace Ccr.Ccrctl.Commands;
@@ -19,7 +20,7 @@ internal static class ArtemisCommands
             ArtemisRunCommands.Restart(options), ArtemisBackupCommand.Create(options), List(options), Verify(options),
             Remove(options), new ArtemisUpCommand(options).Create(), ArtemisStatusCommand.Create(options),
             ArtemisStopCommands.Stop(options), ArtemisStopCommands.Switchover(options),
-            ArtemisCrashOptions.Reset(options), ArtemisDoorCommand.Create(options),
+            ArtemisResetCommand.Create(options), ArtemisDoorCommand.Create(options),
         };
         foreach (Command one in command.Subcommands)
         {
@@ -43,51 +44,48 @@ internal static class ArtemisCommands
                     ExitCodes.Refused, $"This node has only a part of '{folder.Name}'. Request checkpoints on {home}.");
             }
 
-            if (folder.Server is null || folder.LastManagerSocket is not { } socket)
-            {
-                throw new CommandFailedException(
-                    ExitCodes.Unreachable,
-                    $"The group '{folder.Name}' has no checkpoint server. Run or restart it first.");
-            }
-
-            return await CheckpointAsync(options, parse, folder, socket, cancellation);
-        });
-        return command;
-    }
-
-    private static async Task<int> CheckpointAsync(
-        ArtemisOptions options, ParseResult parse, GroupFolder folder, string socket, CancellationToken cancellation)
-    {
-        try
-        {
-            await using CcrClient client = await CcrClient.ConnectAsync(
-                socket, new CcrClientOptions { Program = "ccrctl artemis" }, cancellation);
-            await using AtomicAction action = await client.TransOpenAsync(
-                [folder.LastServerName!], null, cancellation);
-            action.AtManager.ConfirmWaitMs = null; // the stored checkpoint is read below
-            CcrOutcome outcome = await action.TransCloseAsync(cancellation: cancellation);
-            if (!outcome.IsCommitted)
-            {
-                throw new CommandFailedException(ExitCodes.Refused, outcome.Refusal!.Text);
-            }
-
+            AtomicActionId action = await CheckpointAsync(folder, cancellation);
             CheckpointReport? taken = GroupReport.Read(folder).Checkpoints.LastOrDefault(
                 c => c.Status == CheckpointStatus.Committed);
             if (options.Context.WantsJson(parse))
             {
                 options.Terminal.Json(new JsonObject
                 {
-                    ["action"] = action.Id.ToString(),
+                    ["action"] = action.ToString(),
                     ["checkpoint"] = taken is null ? null : Json(taken),
                 });
             }
             else
             {
                 string line = taken is null ? "" : $", {Line(taken)}";
-                options.Terminal.Output.WriteLine($"committed: {action.Id}{line}");
+                options.Terminal.Output.WriteLine($"committed: {action}{line}");
             }
 
             return ExitCodes.Done;
+        });
+        return command;
+    }
+
+    /// <summary>Has the group's server take a checkpoint, and returns when that is committed and stored.</summary>
+    internal static async Task<AtomicActionId> CheckpointAsync(GroupFolder folder, CancellationToken cancellation)
+    {
+        if (folder.Server is null || folder.LastManagerSocket is not { } socket)
+        {
+            throw new CommandFailedException(
+                ExitCodes.Unreachable, $"The group '{folder.Name}' has no checkpoint server. Run or restart it first.");
+        }
+
+        try
+        {
+            await using CcrClient client = await CcrClient.ConnectAsync(
+                socket, new CcrClientOptions { Program = "ccrctl artemis" }, cancellation);
+            await using AtomicAction action = await client.TransOpenAsync(
+                [folder.LastServerName!], null, cancellation);
+            action.AtManager.ConfirmWaitMs = null;
+            CcrOutcome outcome = await action.TransCloseAsync(cancellation: cancellation);
+            return outcome.IsCommitted
+                ? action.Id
+                : throw new CommandFailedException(ExitCodes.Refused, outcome.Refusal!.Text);
         }
         catch (CcrManagerLostException lost)
         {

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Diagnostics;
 using Ccr.Artemis;
 using Ccr.Client;
+using Ccr.Common.Time;
 using Ccr.Common.Utilities;
 using Ccr.Protocol.Names;
 
@@ -13,6 +14,9 @@ namespace Ccr.Ccrctl.Commands;
 /// </summary>
 internal sealed class ArtemisJoinCommand(ArtemisOptions options)
 {
+    private static readonly TimeSpan CheckpointTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+
     private readonly Argument<string> _name = ArtemisOptions.GroupArgument();
 
     private readonly Option<string?> _at = new("--at")
@@ -102,11 +106,61 @@ internal sealed class ArtemisJoinCommand(ArtemisOptions options)
         return await InWordsAsync(async () =>
         {
             folder = options.ExistingOf(parse, folder.Name);
-            using ProgramSignals signals = new();
-            using Process process = await GroupJoin.StartAsync(folder, words, signals, cancellation);
-            await process.WaitForExitAsync(CancellationToken.None);
-            return process.ExitCode;
+            int? init = folder.Init;
+            int exitCode;
+            using (ProgramSignals signals = new())
+            {
+                using Process process = await GroupJoin.StartAsync(folder, words, signals, cancellation);
+                init ??= folder.Init;
+                await process.WaitForExitAsync(CancellationToken.None);
+                exitCode = process.ExitCode;
+            }
+
+            if (ArtemisRunCommands.SettingsOf(folder) is not { Home: null, PeriodMs: > 0 }
+                || await CoverAsync(folder, init, exitCode) is not { } why)
+            {
+                return exitCode;
+            }
+
+            options.Terminal.Error.WriteLine(
+                $"ccrctl: The command has exited with {exitCode}, but a restart may undo what it has done. {why}");
+            return exitCode == 0 ? ExitCodes.Unknown : exitCode;
         });
+    }
+
+    /// <summary>Takes a checkpoint after a command. Returns null, or why there is none.</summary>
+    /// <param name="folder">The group.</param>
+    /// <param name="init">Its process 1 during the command. After a restart it has another one.</param>
+    /// <param name="exitCode">The command's. After a success, it matters whether the group has ended normally.</param>
+    private static async Task<string?> CoverAsync(GroupFolder folder, int? init, int exitCode)
+    {
+        string? why = null;
+        long began = Stopwatch.GetTimestamp();
+        await Poll.UntilAsync(
+            async () => (why = await TryAsync()) is null || (folder.Init != init && exitCode != 0)
+                || Stopwatch.GetElapsedTime(began) > CheckpointTimeout,
+            PollInterval, TimeProvider.System, CancellationToken.None);
+        return why;
+
+        async Task<string?> TryAsync()
+        {
+            const string Ended = "The group has ended before its next checkpoint.";
+            if (init is null || folder.Init != init)
+            {
+                return folder.LastEnd == ProgramEnd.Exited ? null : Ended;
+            }
+
+            try
+            {
+                folder.IsSilent = false;
+                await ArtemisCommands.CheckpointAsync(folder, CancellationToken.None);
+                return folder.Init is { } now && now != init ? Ended : null;
+            }
+            catch (CommandFailedException failed)
+            {
+                return failed.Message;
+            }
+        }
     }
 
     /// <summary>The group's home; null: it is on this node, or no node is named.</summary>

@@ -102,7 +102,7 @@ internal static class ArtemisRunCommands
 
     public static Option<bool> AcceptLossOption() => new(RestartLosses.Flag)
     {
-        Description = "resume the program even if it loses input, or finds files of another time",
+        Description = "resume the program even if it loses input, repeats output, or finds files of another time",
     };
 
     /// <summary>Starts the program again, and serves it until it ends.</summary>
@@ -210,7 +210,7 @@ internal static class ArtemisRunCommands
                 return program = signals.Launch(start);
             });
             await host.Server.TellEndedAsync(exitCode);
-            return host.Server.Lifecycle.Planned is null ? exitCode : ExitCodes.Done;
+            return host.Server.Lifecycle.Planned is null ? host.Server.Lifecycle.ExitCode : ExitCodes.Done;
         }
         catch (Exception failed) when (failed is IOException or InvalidDataException or CheckpointFailedException
             or CcrManagerLostException or CcrRefusedException or UnauthorizedAccessException)

@@ -35,8 +35,10 @@ internal sealed class ArtemisService : IDisposable
 
     public required CrashLoop CrashLoop { get; init; }
 
-    /// <summary>Whether the last step has ended with a crash of the program.</summary>
-    public bool HasCrashed { get; private set; }
+    public bool AcceptsLoss { get; init; }
+
+    /// <summary>Of the program that the last step has run, or null.</summary>
+    public GroupLifecycle? Ended { get; private set; }
 
     /// <summary>The program is about to be started.</summary>
     public void Launching(CheckpointServer server)
@@ -54,7 +56,7 @@ internal sealed class ArtemisService : IDisposable
     {
         lock (_lock)
         {
-            HasCrashed = _running is { HasCrashed: true };
+            Ended = _running;
             _running = null;
         }
 

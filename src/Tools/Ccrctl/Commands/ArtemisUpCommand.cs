@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Security.Cryptography;
 using System.Text;
 using Ccr.Artemis;
+using Ccr.Artemis.Checkpoints.Processes;
 using Ccr.Client;
 using Ccr.Common.Utilities;
 using Ccr.Protocol;
@@ -22,15 +23,12 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
 
         """;
 
-    private const int EveryMsWithoutDoor = 1_000;
-
     /// <summary>A service manager can tell it from the program's own codes, because few programs use it.</summary>
     private const int KeepsCrashing = 117;
 
     private static readonly TimeSpan CrashPeriod = TimeSpan.FromSeconds(30);
 
     private readonly ArtemisProgramOptions _program = new(options);
-    private readonly ArtemisCrashOptions _crashes = new();
     private readonly Option<bool> _acceptLoss = ArtemisRunCommands.AcceptLossOption();
     private readonly Option<string?> _onTakeOver = ArtemisBackupCommand.OnTakeOverOption();
     private readonly Option<string?> _primary = ArtemisBackupCommand.PrimaryOption();
@@ -51,19 +49,18 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
         Command command = _program.Create(
             "up", "Starts a program, resumes it, or keeps its backup, as the group's state requires");
         _program.Outside.DescribeForUp();
-        _program.Every.Description = "time between two checkpoints; by default 1s if the group has no door";
+        _program.Every.Description = "time between two checkpoints while the group changes; by default 1s";
         command.Options.Add(_primary);
         command.Options.Add(_takeOver);
         command.Options.Add(_onTakeOver);
         command.Options.Add(_parts);
         command.Options.Add(_acceptLoss);
-        command.Options.Add(_crashes.Codes);
-        command.Options.Add(_crashes.Anew);
         command.SetAction(async (parse, cancellation) =>
         {
             (GroupSettings settings, ArtemisBackupCommand.Backup backup) = Read(parse);
             using ArtemisService service = options.Service = new ArtemisService(options.Terminal, cancellation)
             {
+                AcceptsLoss = parse.GetValue(_acceptLoss),
                 CrashLoop = new(
                     backup.Folder, new ArtemisServerLog(backup.Folder, options.Terminal) { PrintsAll = true },
                     TimeProvider.System),
@@ -115,8 +112,7 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
         {
             CommandHash = Convert.ToHexString(SHA256.HashData(words)),
             Origin = new ProgramOrigin(Environment.CurrentDirectory),
-            CrashExitCodes = _crashes.CodesOf(parse),
-            EveryMs = typed is { EveryMs: 0, Doors.Count: 0 } ? EveryMsWithoutDoor : typed.EveryMs,
+            EveryMs = typed is { EveryMs: 0, Doors.Count: 0 } ? GroupSettings.DefaultEveryMs : typed.EveryMs,
         };
         GroupSettings settings = parse.GetValue(_parts) ? typed : typed with { Listen = null, ListenHost = null };
         GroupSettings ofBackup =
@@ -135,7 +131,7 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
         GroupFolder folder = backup.Folder;
         List<long> crashes = [];
         int? lastCrash = null;
-        if (!parse.GetValue(_program.Anew) && !parse.GetValue(_crashes.Anew))
+        if (!parse.GetValue(_program.Anew))
         {
             await service.CrashLoop.PauseAsync(Notices, service.Cancellation);
         }
@@ -146,27 +142,19 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
             plan = anew && plan.Step == ServiceStep.Restart ? plan with { Step = ServiceStep.Run } : plan;
 
             // The cause may have passed, so each 'up' tries at least once.
-            if (plan.Step == ServiceStep.Restart && service.CrashLoop.IsDetected
-                && (lastCrash is not null || parse.GetValue(_crashes.Anew)))
+            if (plan.Step == ServiceStep.Restart && service.CrashLoop.IsDetected && lastCrash is not null)
             {
-                if (!parse.GetValue(_crashes.Anew))
-                {
-                    await service.CrashLoop.GiveUpAsync();
-                    return service.CrashLoop.HasFailedAgain ? KeepsCrashing : lastCrash!.Value;
-                }
-
-                RequireSameFiles(folder, plan.Settings);
-                service.CrashLoop.ReportLoss();
-                crashes.Clear();
-                ProgramOrigin origin = plan.Settings.Origin! with { AfterCrashesAt = DateTimeOffset.UtcNow };
-                plan = new ServicePlan(ServiceStep.Run, plan.Settings with { Origin = origin });
+                await service.CrashLoop.GiveUpAsync();
+                return service.CrashLoop.HasFailedAgain ? KeepsCrashing : lastCrash.Value;
             }
-            else if (crashes.Count >= GroupFolder.CrashesMax)
+
+            if (crashes.Count >= GroupFolder.CrashesMax)
             {
                 await (plan.Step == ServiceStep.Run ? service.CrashLoop.EndDoorAsync() : Task.CompletedTask);
                 return lastCrash!.Value;
             }
-            else if (plan.Step == ServiceStep.Run && !anew && LostFiles(folder, plan.Settings) is { } why)
+
+            if (plan.Step == ServiceStep.Run && !anew && LostFiles(folder, plan.Settings) is { } why)
             {
                 Tell($"{why} The new run does not get those files. They stay where they are.");
             }
@@ -182,15 +170,28 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
                 continue;
             }
 
-            if (!service.HasCrashed)
+            if (service.Ended is not { HasCrashed: true, Crash: var crash })
             {
+                if (service.Ended is { HasFailedToStart: true })
+                {
+                    Tell($"'{folder.Name}' has ended before its first response. The next 'up' starts it afresh.");
+                }
+
                 return exitCode;
             }
 
-            lastCrash = exitCode;
-            crashes.RemoveAll(at => Stopwatch.GetElapsedTime(at) > CrashPeriod);
-            crashes.Add(Stopwatch.GetTimestamp());
-            await service.CrashLoop.CrashedAsync(exitCode);
+            if (crash is null or { Response: CrashResponse.CountAsProgram })
+            {
+                lastCrash = exitCode == 0 ? KeepsCrashing : exitCode;
+                crashes.RemoveAll(at => Stopwatch.GetElapsedTime(at) > CrashPeriod);
+                crashes.Add(Stopwatch.GetTimestamp());
+                await service.CrashLoop.CrashedAsync(exitCode);
+            }
+            else if (crash.Response == CrashResponse.DropInput)
+            {
+                await service.CrashLoop.DropInputAsync(crash.Times);
+            }
+
             if (crashes.Count < GroupFolder.CrashesMax && !service.CrashLoop.IsDetected)
             {
                 Tell(
@@ -263,16 +264,6 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
 
     private static string? LostFiles(GroupFolder folder, GroupSettings now) =>
         now.Backup is null ? null : OptionComparison.LostFiles(ArtemisRunCommands.SettingsOf(folder), now);
-
-    /// <summary>A start that no operator has asked for must not leave the program's data behind.</summary>
-    private static void RequireSameFiles(GroupFolder folder, GroupSettings now)
-    {
-        if (LostFiles(folder, now) is { } why)
-        {
-            throw new CommandFailedException(
-                ExitCodes.Usage, $"{why} Use the same directories on both nodes, or start it anyway with --anew.");
-        }
-    }
 
     private GroupSettings ForRestart(GroupFolder folder, GroupSettings now)
     {

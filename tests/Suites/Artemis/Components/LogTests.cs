@@ -22,7 +22,7 @@ public sealed class LogTests
 
         Assert.Distinct(all.Select(one => one.EventId));
         Assert.Equal(
-            [100, 120, 203, 300, 301, 302, 314, 400, 401, 1820, 1821, 1822],
+            [100, 120, 203, 300, 301, 302, 314, 400, 401, 1820, 1821, 1830, 1831, 1832],
             all.Where(one => one.Level >= LogLevel.Error).Select(one => one.EventId).Order());
     }
 

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 using Ccr.Artemis.Processes.Support;
 
@@ -35,8 +36,7 @@ public sealed class OutsideSocketTests
             + "listener.accept()");
         Assert.Matches("/connected'.*/listener'.*/pipe'.*/sent'.*/stream'", Assert.Single(Problems(behindDoor)).Text);
         Assert.Empty(Problems(behindDoor with { Ignored = [script.PathOf("")] }));
-        Assert.Empty(Problems(new GroupSettings()));
-        Assert.Matches("/stream'", Assert.Single(new UncoveredWrites(script.Program.Folder, new()).Notes));
+        Assert.Matches("without a door.*/listener'.*/stream'", Assert.Single(Problems(new GroupSettings())).Text);
 
         List<StatusProblem> Problems(GroupSettings settings) =>
             new UncoveredWrites(script.Program.Folder, settings).Problems;
@@ -47,5 +47,27 @@ public sealed class OutsideSocketTests
             socket.Bind(new UnixDomainSocketEndPoint(script.PathOf(name)));
             return socket;
         }
+    }
+
+    [Fact]
+    public async Task A_datagram_counts_only_if_it_leaves_the_group()
+    {
+        await using Scripted script = new();
+        using UdpClient outside = new(new IPEndPoint(IPAddress.Loopback, 0));
+        await script.StartAsync("""
+            def udp(): return socket.socket(type=socket.SOCK_DGRAM)
+            def echo(client): return client.sendto(b"x", server.getsockname()), server.sendto(*server.recvfrom(9))
+            server = udp(); server.bind(("127.0.0.1", 0))
+            """);
+        await script.Program.KillAsync();
+        await script.Program.RestartAsync();
+
+        await script.AskAsync("echo(udp())");
+        Assert.Empty(new UncoveredWrites(script.Program.Folder, new()).Problems);
+
+        int port = ((IPEndPoint)outside.Client.LocalEndPoint!).Port;
+        await script.AskAsync($"server.sendto(b'x', ('127.0.0.1', {port}))");
+        StatusProblem problem = Assert.Single(new UncoveredWrites(script.Program.Folder, new()).Problems);
+        Assert.Equal(StatusProblem.UncoveredSocket, problem.Kind);
     }
 }

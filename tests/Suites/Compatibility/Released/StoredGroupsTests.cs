@@ -100,7 +100,7 @@ public sealed class StoredGroupsTests
 
         // The restart has read the settings, and has written them again with its interval.
         JsonNode settings = JsonNode.Parse(Read($"{node}-groups/groups/ledger/group.json"))!;
-        Assert.Equal((200, "[70,75,76,77]"), ((int)settings["EveryMs"]!, settings["CrashExitCodes"]!.ToJsonString()));
+        Assert.Equal(200, (int)settings["EveryMs"]!);
         Assert.EndsWith("/files/cache", $"{settings["Ignored"]![0]}", StringComparison.Ordinal);
 
         await using SqliteConnection ledger = new($"Data Source={machine.PathOf("books/ledger.db")};Pooling=false");

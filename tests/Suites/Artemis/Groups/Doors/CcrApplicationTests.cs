@@ -77,9 +77,11 @@ public sealed class CcrApplicationTests
         Assert.Equal("0", await cluster.ScalarAsync("SELECT count(*) FROM pg_prepared_xacts"));
     }
 
-    /// <summary>The script makes the call that Ccr's libraries make.</summary>
-    [Fact]
-    public async Task A_Unix_socket_does_not_lead_past_the_door()
+    /// <summary>The script makes the call that Ccr's libraries make. Another process may be a pooler.</summary>
+    [Theory]
+    [InlineData("exec(code)")]
+    [InlineData("exit(subprocess.call([sys.executable, '-c', code]))")]
+    public async Task A_Unix_socket_does_not_lead_past_the_door(string how)
     {
         await using Doored doored = new();
         string path = Path.Combine(doored.Work.Folder, "outside");
@@ -88,12 +90,13 @@ public sealed class CcrApplicationTests
         outside.Listen();
         NamedFiles.SetRights(path, 0x1FF);
 
-        doored.Run("--door", $"127.0.0.1:{doored.Port}=p:80", "--", "/usr/bin/python3", "-c", """
-            import ctypes, socket
+        doored.Run("--door", $"127.0.0.1:{doored.Port}=p:80", "--", "/usr/bin/python3", "-c", $"""
+            import ctypes, socket, subprocess, sys
             ctypes.CDLL(None).jacket_note_ccr()
             inside = socket.create_server("inside", family=socket.AF_UNIX)
             socket.socket(socket.AF_UNIX).connect("inside")
-            exit(socket.socket(socket.AF_UNIX).connect_ex("outside"))
+            code = "import socket; exit(socket.socket(socket.AF_UNIX).connect_ex('outside'))"
+            {how}
             """);
 
         Assert.Equal(13, await doored.Serving.WaitAsync(Doored.Patience)); // EACCES

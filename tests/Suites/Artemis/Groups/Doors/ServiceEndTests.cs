@@ -26,7 +26,6 @@ public sealed class ServiceEndTests : IAsyncLifetime
                 except OSError: continue
                 if word == "poison":
                     client.send(b"uncovered", socket.MSG_MORE); os._exit(3)  # it leaves at the exit
-                if word == "quit": os._exit(4)
                 words += word.split(); client.send(" ".join(words).encode())
         """;
 
@@ -46,7 +45,7 @@ public sealed class ServiceEndTests : IAsyncLifetime
     [InlineData("trap 'exit 3' TERM; setsid -f /usr/bin/python3 server.py; sleep 600 & wait")]
     public async Task Terminate_signals_every_process_and_waits_for_all(string script)
     {
-        await UpAsync(script, "--crash-exit-codes", "1-255");
+        await UpAsync(script);
         Assert.Equal("a", await Group.AskAsync("a"));
 
         Assert.Equal(0, await Group.CcrctlAsync("stop", "p", "--terminate"));
@@ -143,9 +142,9 @@ public sealed class ServiceEndTests : IAsyncLifetime
 
     /// <summary>The child would outlive the crash, and keep the group from ending.</summary>
     [Fact]
-    public async Task A_named_exit_code_is_a_crash_and_a_request_that_repeats_it_is_dropped()
+    public async Task An_exit_code_is_a_crash_and_a_request_that_repeats_it_is_dropped()
     {
-        await UpAsync("sleep 600 & exec /usr/bin/python3 server.py", "--crash-exit-codes", "2 - 3, 70");
+        await UpAsync("sleep 600 & exec /usr/bin/python3 server.py");
         Assert.Equal("a", await Group.AskAsync("a"));
         await Group.UntilAsync(() => GroupStatus.Read(Group.Group, DateTimeOffset.UtcNow).IsProtected, "protected");
 
@@ -172,41 +171,22 @@ public sealed class ServiceEndTests : IAsyncLifetime
         Assert.Equal(117, await Group.Serving.WaitAsync(Doored.Patience));
 
         Assert.Equal(0, await Group.CcrctlAsync("reset", "p", "--resume"));
-        await UpAsync(Script, "--anew-after-crashes", "--crash-exit-codes", "3");
-        Assert.Equal("b", await Group.AskAsync("b"));
-        Assert.Equal(1, Count("only in memory is lost"));
-        await Group.UntilAsync(
-            () => GroupStatus.Read(Group.Group, DateTimeOffset.UtcNow).Notes
-                .Any(note => note.Contains("memory was lost", StringComparison.Ordinal)),
-            "the status reports the loss");
+        Up(Script);
+        Assert.Equal(134, await Group.Serving.WaitAsync(Doored.Patience));
 
-        await using Stream client = await Group.CallAsync("quit");
-        Assert.Equal(4, await Group.Serving.WaitAsync(Doored.Patience));
-        (Group.Group.LastEnd, Group.Group.Crashes) = (null, GroupFolder.CrashesMax);
         Assert.Equal(0, await Group.CcrctlAsync("reset", "p"));
-        Assert.Equal(ProgramEnd.Exited, Group.Group.LastEnd);
-    }
-
-    [Theory]
-    [InlineData("0")]
-    [InlineData("1,256")]
-    [InlineData("9-3")]
-    public async Task Other_crash_exit_codes_are_rejected(string codes)
-    {
-        Up("true", "--crash-exit-codes", codes);
-        Assert.Equal(2, await Group.Serving);
-        Assert.Equal(1, Count("from 1 to 255"));
+        await UpAsync(Script);
+        Assert.Equal("b", await Group.AskAsync("b"));
     }
 
     private int Count(string text) => Group.Said.Split(text).Length - 1;
 
-    private void Up(string script, params string[] options) =>
-        Group.Up(["--door", $"127.0.0.1:{Group.Port}=80", .. options, "--", "/bin/sh", "-c", script]);
+    private void Up(string script) => Group.Up("--door", $"127.0.0.1:{Group.Port}=80", "--", "/bin/sh", "-c", script);
 
-    private Task UpAsync(string script, params string[] options)
+    private Task UpAsync(string script)
     {
         int before = Count("listens");
-        Up(script, options);
+        Up(script);
         return Group.UntilAsync(() => Count("listens") > before, "the program listens");
     }
 }

@@ -86,8 +86,10 @@ public sealed partial class RuntimeFailoverTests
         await site.ServesAsync();
         if (rereadsData)
         {
+            // A kill from outside would take the group back instead.
             await site.Osaka.RunAsync(
-                $"read -r shell _ <$group/member; pid=$(pgrep -P $shell -x {server}); kill -9 $pid");
+                "cd /; runuser -u ccr -- ccrctl artemis join shop --dir /var/lib/ccr-artemis -- "
+                + $"sh -c 'kill -9 $(pgrep -x {server})'");
         }
 
         await site.CheckLedgerAsync();

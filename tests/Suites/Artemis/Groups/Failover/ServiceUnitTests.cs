@@ -27,7 +27,7 @@ public sealed class ServiceUnitTests(Site site) : IClassFixture<Site>
         await site.CheckLedgerAsync();
     });
 
-    /// <summary>The service is idle, so no failing checkpoint gives a defect away.</summary>
+    /// <summary>The service has no clients, so the status must find each defect by itself.</summary>
     private async Task PlantedDefectsAreReportedAsync()
     {
         (string Plant, string Kind, string Text, string Repair)[] defects =
