@@ -75,6 +75,7 @@ internal sealed class ReleaseBenchmark : IBenchmark
         using Scratch scratch = Scratch.Create(Cluster.LongestName);
         scratch.Keep = false;
         using Cluster cluster = await Cluster.MakeAsync(scratch.Folder, Silence);
+        cluster.Backup.TakesPrimary = programs is null;
         await cluster.StartAsync("--", "/usr/bin/python3", Customers.InShop("app.py"), "8080");
         using Customers customers = new(cluster.World.Entry, cluster.Address, Cluster.Port, 1);
         await cluster.PairedAsync().WaitAsync(cancellation);
