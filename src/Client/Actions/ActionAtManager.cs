@@ -41,6 +41,15 @@ internal sealed class ActionAtManager(
     /// <summary>True while the manager was told nothing of the action: it then ends here.</summary>
     public bool IsUnknown => (lease is not null || Standalone is not null) && !IsExtended && Enlisted.IsEmpty;
 
+    /// <summary>
+    /// True if the action may have written messages. Their relay learns from the log when a service has committed.
+    /// </summary>
+    public bool HasMessages { get; set; }
+
+    /// <summary>False if only the log can decide for the action's services, whatever its databases are.</summary>
+    public bool MayOfferDecision => IsExtended && lease is not null && Enlisted.IsEmpty && WhyNoLog is null
+        && !HasMessages && action.Client.Host?.SlotOwner == action.Manager;
+
     /// <summary>Why it is rolled back when the session broke before commitment was asked for; else null.</summary>
     public Refusal? WhyLost => session.IsLost && Standalone is null ? BrokeBefore(session.LostReason) : null;
 
@@ -185,9 +194,7 @@ internal sealed class ActionAtManager(
             {
                 Cause = action.State.RollbackOnly ?? action.State.FailedRequest,
             };
-            Volatile.Write(ref _endingReference, message.Reference);
-            SessionMessage said = await action.Client.RequestAsync(session, message, cancellation)
-                .ConfigureAwait(false);
+            SessionMessage said = await RequestEndAsync(message, cancellation).ConfigureAwait(false);
             return said is RolledBack done ? asked.With(done.Damages) : asked;
         }
         catch (Exception e) when (e is SessionLostException or CcrRefusedException)
@@ -235,7 +242,15 @@ internal sealed class ActionAtManager(
         }
     }
 
-    private static Refusal BrokeBefore(string reason) => new(
+    /// <summary>Sends a request that the manager's notice of a rollback also answers.</summary>
+    public Task<SessionMessage> RequestEndAsync<TRequest>(TRequest request, CancellationToken cancellation)
+        where TRequest : SessionMessage, IReferenceMessage
+    {
+        Volatile.Write(ref _endingReference, request.Reference);
+        return action.Client.RequestAsync(session, request, cancellation);
+    }
+
+    public static Refusal BrokeBefore(string reason) => new(
         RefusalCode.AssociationLost,
         "The connection to the manager was lost before the commit was requested, so the transaction is rolled back. "
         + $"{reason}");
@@ -248,8 +263,7 @@ internal sealed class ActionAtManager(
             AcceptsVisible = AcceptsVisible && HasServers,
             ConfirmWaitMs = ConfirmWaitMs,
         };
-        Volatile.Write(ref _endingReference, message.Reference);
-        SessionMessage said = await action.Client.RequestAsync(session, message, cancellation).ConfigureAwait(false);
+        SessionMessage said = await RequestEndAsync(message, cancellation).ConfigureAwait(false);
         switch (said)
         {
             case DoneCommit done:

@@ -22,6 +22,18 @@ internal sealed class ActionAtServers(AtomicAction action)
         }
     }
 
+    /// <summary>The name of the action's Server, if it has exactly one.</summary>
+    public string? Only
+    {
+        get
+        {
+            lock (action.State.Lock)
+            {
+                return _places.Count == 1 ? _places.Keys.First() : null;
+            }
+        }
+    }
+
     /// <summary>Numbers the requests that have to be known when they arrive again.</summary>
     public RequestNumbers Numbers
     {

@@ -41,6 +41,11 @@ internal sealed class ActionEnd
                     ?? await new EndByDatabase(_action, _phases, _alone).TryAsync(answer, cancellation)
                         .ConfigureAwait(false);
             }
+            else
+            {
+                ended = await new EndByDatabase(_action, _phases, _alone).TryCallAsync(answer, cancellation)
+                    .ConfigureAwait(false);
+            }
 
             return _phases.End(ended
                 ?? await new EndByManager(_action, _phases).CloseAsync(answer, cancellation).ConfigureAwait(false));

@@ -31,6 +31,9 @@ internal sealed class CommitCallbacks(CcrClient client, AtomicActionId action)
     /// <summary>True if the commit has returned without the confirmation of its services.</summary>
     public bool MayHaveUnconfirmed { get; set; }
 
+    /// <summary>Set if no log knows the service's branch, so that the end at the root proves nothing.</summary>
+    public Func<Task<bool>>? HasServiceEnded { get; set; }
+
     /// <summary>
     /// The callbacks will not run. It gets null after a rollback, and else why the outcome is in doubt.
     /// </summary>
@@ -135,6 +138,7 @@ internal sealed class CommitCallbacks(CcrClient client, AtomicActionId action)
             unfinished.Add(areDriversFinished);
         }
 
+        unfinished.AddRange(HasServiceEnded is null ? [] : [HasServiceEnded]);
         Task running = Detached(() => RunWhenFinishedAsync(unfinished));
         if (unfinished.Count == 0)
         {

@@ -1,5 +1,7 @@
 using System.Runtime.CompilerServices;
 using Ccr.Client.Ending;
+using Ccr.Core.Protocol.Messages.Link;
+using Ccr.Core.Protocol.Messages.Session;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.Client;
@@ -66,6 +68,51 @@ internal sealed class EndByDatabase(AtomicAction action, EnlistedPhases phases, 
         return outcome;
     }
 
+    /// <summary>Decides a transaction with one service. Returns null if the logs have to decide (ADR 0051).</summary>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<CcrOutcome?> TryCallAsync(CloseAnswer answer, CancellationToken cancellation)
+    {
+        if (!action.AtManager.MayOfferDecision || action.AtServers.Only is not { } name
+            || action.Enlisted.OnlyWriter is not IDecidingBranch { CanDecideCall: true } decider
+            || action.Enlisted.HasLocks || !action.Client.Host!.Declined.MayOffer(name))
+        {
+            return null;
+        }
+
+        CalledService service = new(action);
+        action.Enlisted.SetAside(decider);
+        Refusal? why = await phases.PrepareAsync(decider.Database, cancellation).ConfigureAwait(false)
+            ?? await service.AskAsync(OfferStep.Offer, cancellation).ConfigureAwait(false);
+        if (why is null && service.By == DecidedBy.CallerDatabase)
+        {
+            action.State.Telemetry?.IsDecidedByDatabase();
+            decider.Call = service.Call;
+            AloneEnd end = service.Call is null
+                ? await decider.EndAloneAsync(cancellation).ConfigureAwait(false)
+                : await decider.DecideSafelyAsync(cancellation).ConfigureAwait(false);
+            if (!end.IsDeclined)
+            {
+                action.Client.Host.Declined.Note(name, isDeclined: false);
+                return end.Committed == true
+                    ? await service.CommitAsync(answer, cancellation).ConfigureAwait(false)
+                    : await WithoutCommitAsync(decider, end, service).ConfigureAwait(false);
+            }
+
+            why = await service.AskAsync(OfferStep.Withdraw, cancellation).ConfigureAwait(false);
+        }
+
+        action.Enlisted.Add(decider);
+        if (why is not null)
+        {
+            return await phases.UndoAsync(why).ConfigureAwait(false);
+        }
+
+        action.Client.Host.Declined.Note(name, isDeclined: true);
+        action.Client.Lines.InformOnce($"The managers' logs decide calls to {name}, which takes more flushes. "
+            + "docs/reference/services.md says when the caller's database can decide.");
+        return null;
+    }
+
     /// <summary>A one-phase database commits only if every other branch leads recovery to it (ADR 0035).</summary>
     private async ValueTask<Refusal?> NameAsync(IOnePhaseChoice onePhase, CancellationToken cancellation) =>
         await onePhase.NameBranchesAsync(cancellation).ConfigureAwait(false)
@@ -105,11 +152,30 @@ internal sealed class EndByDatabase(AtomicAction action, EnlistedPhases phases, 
         {
             true => CcrOutcome.Committed([], asked: true),
             false => CcrOutcome.RolledBack(why, asked: true),
-            null => throw new CcrOutcomeUnknownException(action.Id,
-                $"{decider.Database} is the deciding database of {action.Id}, and its decision is unknown. {why.Text}")
-            {
-                Database = decider.Database,
-            },
+            null => throw Unknown(decider, why),
         };
     }
+
+    /// <summary>
+    /// A decision is deleted once its branch has ended. So a missing decision proves a rollback only while the service
+    /// still has the branch.
+    /// </summary>
+    private async Task<CcrOutcome> WithoutCommitAsync(IDecidingBranch decider, AloneEnd end, CalledService service)
+    {
+        Refusal why = end.Why ?? EndAlone.RolledBackBy(decider);
+        if (end.Committed == false && (!end.IsPresumed || service.Call is null
+            || await service.HasEndedAsync().ConfigureAwait(false) == CallResult.No))
+        {
+            return await phases.UndoAsync(why).ConfigureAwait(false);
+        }
+
+        service.Leave();
+        throw Unknown(decider, why);
+    }
+
+    private CcrOutcomeUnknownException Unknown(IDecidingBranch decider, Refusal why) => new(action.Id,
+        $"{decider.Database} is the deciding database of {action.Id}, and its decision is unknown. {why.Text}")
+    {
+        Database = decider.Database,
+    };
 }

@@ -25,6 +25,10 @@ internal sealed class EnlistedBranches(EnlistedReport report)
     /// <summary>True if one of them has an advisory lock.</summary>
     public bool HasLocks => _branches.Exists(LockOrder.HasLocks);
 
+    /// <summary>The branch that may write, if there is exactly one.</summary>
+    public IApplicationBranch? OnlyWriter => _branches.Find(b => !b.IsReadOnly) is { } first
+        && first == _branches.FindLast(b => !b.IsReadOnly) ? first : null;
+
     /// <summary>The names of their databases.</summary>
     public string Databases => _branches switch
     {
@@ -196,7 +200,7 @@ internal sealed class EnlistedBranches(EnlistedReport report)
     }
 
     /// <summary>Names the prepared branches; the question for the decision follows in the same flush.</summary>
-    public void TellPrepared() => report.TellPrepared(_ready);
+    public void TellPrepared(bool namesCaller = false) => report.TellPrepared(_ready, namesCaller);
 
     /// <summary>Commits what is prepared, side by side; returns what could not be done as decided.</summary>
     public ValueTask<IReadOnlyList<Damage>> CommitAsync(AtomicAction action) =>

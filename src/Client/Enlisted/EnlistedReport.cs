@@ -48,11 +48,11 @@ internal sealed class EnlistedReport(
     public void Reset() => _told.Clear();
 
     /// <summary>Names the prepared branches; the question for the decision follows in the same flush.</summary>
-    public void TellPrepared(IReadOnlyList<ApplicationBranch> branches)
+    public void TellPrepared(IReadOnlyList<ApplicationBranch> branches, bool namesCaller = false)
     {
         if (branches.Count > 0)
         {
-            session.Send(new Prepared(action, of, branches));
+            session.Send(new Prepared(action, of, branches) { NamesCaller = namesCaller });
         }
     }
 

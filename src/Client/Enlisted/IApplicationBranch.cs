@@ -1,3 +1,4 @@
+using Ccr.Core.Protocol.Messages.Link;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -70,6 +71,12 @@ internal interface IBlockingBranch : IApplicationBranch
 /// </summary>
 internal interface IDecidingBranch : IApplicationBranch
 {
+    /// <summary>True if every replica of the application could answer a service's question for the decision.</summary>
+    bool CanDecideCall => false;
+
+    /// <summary>The call that <see cref="DecideAsync"/> decides, instead of the action's other branches.</summary>
+    CallName? Call { get; set; }
+
     /// <summary>
     /// True when the other one, once prepared, says by its name that this one's database decides: whoever recovers it
     /// asks there.
@@ -97,6 +104,9 @@ internal interface ISessionBranch
 
     /// <summary>When it has taken its first advisory lock. Null without one, and before it was taken back.</summary>
     long? LockedAt => null;
+
+    /// <summary>Before PREPARE: names the caller's database as the branch's decider, if that is possible.</summary>
+    bool TryNameCaller(ManagerIdentity caller) => false;
 
     /// <summary>Ends the work in the session, before any branch commits. Returns why it cannot commit.</summary>
     ValueTask<Refusal?> TakeBackAsync(CancellationToken cancellation) => default;

@@ -32,6 +32,9 @@ internal interface IManagerHost
     /// <summary>The program's manager, while it has a slot that another process can take over.</summary>
     ManagerIdentity? SlotOwner { get; }
 
+    /// <summary>The services that have lately left their calls to the logs.</summary>
+    Ending.DeclinedOffers Declined { get; }
+
     /// <summary>Why another replica may have ended the sessions of this manager's transactions, or null.</summary>
     string? WhyFenced(ManagerIdentity manager);
 

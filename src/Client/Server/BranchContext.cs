@@ -240,6 +240,12 @@ public sealed class BranchContext
     /// <summary>True once it has asked for a branch at another Server.</summary>
     internal bool HasCalled { get; private set; }
 
+    /// <inheritdoc cref="Prepare.Caller"/>
+    internal ManagerIdentity? OfferingCaller { get; set; }
+
+    /// <summary>True if the Server's resource promises nothing itself, so that its vote needs no log.</summary>
+    internal bool HasOnlyEnlistedWork { get; set; }
+
     /// <summary>Where this Server keeps the branch.</summary>
     internal BranchSlot Slot { get; set; } = null!;
 

@@ -76,6 +76,11 @@ internal sealed class BranchWork : IBranchOwner
         }
 
         BranchSlot slot = _table.GetOrAdd(BranchKey.Of(order), this, session.Identity);
+        if (order is Prepare prepare)
+        {
+            slot.Context.OfferingCaller = prepare.Caller;
+        }
+
         Add(session, slot, () => CarryOutAsync(session, slot, order));
         if (order is RollbackBranch)
         {

@@ -186,6 +186,8 @@ internal sealed class EnlistedWork(BranchContext context)
         {
             using Activity? span = StartSpan("Prepare", null);
             string? kind = _handlers is { Length: <= HandlersLengthMax } ? _handlers + branches.Databases : null;
+            bool namesCaller = Context is { HasOnlyEnlistedWork: true, OfferingCaller: { } caller }
+                && branches.OnlyWriter is ISessionBranch only && only.TryNameCaller(caller);
             Refusal? why = await branches.PrepareAsync(
                 kind is null ? null : history, kind ?? "", kind is not null && history.Expects(kind), cancellation)
                 .ConfigureAwait(false);
@@ -217,7 +219,7 @@ internal sealed class EnlistedWork(BranchContext context)
                 return BranchVote.Refuse(why); // the manager orders their ends
             }
 
-            branches.TellPrepared(); // in front of this Server's own vote, on the same session
+            branches.TellPrepared(namesCaller); // in front of this Server's own vote, on the same session
             return BranchVote.NoChange;
         }
         finally

@@ -16,8 +16,12 @@ internal sealed partial class TwoPhaseBranch
     /// <summary>True if its commit acknowledges a message, even though it may have written nothing.</summary>
     public bool HasReceived { get; set; }
 
-    /// <summary>True if something outside the database follows the commit. The outbox uses a callback too.</summary>
-    public bool HasConsequences => HasReceived || Branch.Action?.Callbacks is not null;
+    /// <summary>
+    /// True if something outside the database follows the commit. The outbox uses a callback too, and a service that
+    /// has only read may have callbacks.
+    /// </summary>
+    public bool HasConsequences =>
+        HasReceived || Branch.Action is { Callbacks: not null } or { AtManager.IsExtended: true };
 
     /// <summary>Null unless the commit has consequences, and its server cannot be made to flush it.</summary>
     private Refusal? WhyNotAlone =>

@@ -39,7 +39,8 @@ internal sealed partial class TwoPhaseBranch(XaBranch branch, DriverUse use) : B
         }
         catch (XaNameException) when (name.DecidedBy != 0)
         {
-            SetName(name with { DecidedBy = 0, DeciderOrigin = null }); // no room for a decider: the manager decides
+            // There is no room for a decider, so the manager decides.
+            SetName(name with { DecidedBy = 0, DeciderOrigin = null, NamesCaller = false });
         }
     }
 

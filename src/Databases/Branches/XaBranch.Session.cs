@@ -145,7 +145,7 @@ internal sealed partial class XaBranch
         await RunFinalStatementAsync(cancellation).ConfigureAwait(false) is { } failed
             ? new AloneEnd(false, failed)
             : LockedAt is not null ? await DecideWithLocksAsync(cancellation).ConfigureAwait(false)
-            : await _kind.DecideAsync(DecisionTable.KeyOf(Name), cancellation).ConfigureAwait(false);
+            : await _kind.DecideAsync(DecisionKey, cancellation).ConfigureAwait(false);
 
     private async ValueTask<AloneEnd> DecideWithLocksAsync(CancellationToken cancellation)
     {
@@ -155,7 +155,7 @@ internal sealed partial class XaBranch
         }
 
         _holdsLocks = true;
-        AloneEnd end = await _kind.DecideAsync(DecisionTable.KeyOf(Name), cancellation).ConfigureAwait(false);
+        AloneEnd end = await _kind.DecideAsync(DecisionKey, cancellation).ConfigureAwait(false);
         if (end.IsDeclined)
         {
             _holdsLocks = false;

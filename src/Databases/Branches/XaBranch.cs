@@ -1,7 +1,9 @@
 using System.Data;
 using System.Data.Common;
 using Ccr.Client;
+using Ccr.Core.Protocol.Messages.Link;
 using Ccr.Databases.Branches;
+using Ccr.Databases.Contracts.Names;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using DoneEnd = Ccr.Client.BranchEnd;
@@ -65,6 +67,11 @@ internal sealed partial class XaBranch
     /// <inheritdoc/>
     public long? LockedAt => _effects?.LockedAt;
 
+    /// <inheritdoc/>
+    public CallName? Call { get; set; }
+
+    bool IDecidingBranch.CanDecideCall => IsInStore && Where.Decider.Id != 0;
+
     /// <summary>Null for an engine without them. Most branches never need them.</summary>
     internal BranchEffects? Effects =>
         _effects ??= Where.TwoPhase?.AdvisoryLocks is { } locks ? new(this, locks) : null;
@@ -96,8 +103,17 @@ internal sealed partial class XaBranch
     /// <summary>The branch of a service's caller, where this one belongs to that.</summary>
     internal BranchContext? Context { get; private init; }
 
+    /// <summary>
+    /// True in the PostgreSQL database that holds the log store. Every replica has that database, and the store proves
+    /// to it that the database is no clone.
+    /// </summary>
+    internal bool IsInStore => Where is { SharesDecisions: true, IsOnePhase: false, TwoPhase.NamesAtPrepare: true }
+        && Where.Host is { } host && host.Database == Database && host.SlotOwner == Name.Manager;
+
     private TwoPhaseBranch Preparable =>
         TwoPhase ?? throw new NotSupportedException($"{Database} is a one-phase database, and cannot prepare.");
+
+    private Guid DecisionKey => Call is null ? DecisionTable.KeyOf(Name) : CallKeys.KeyOf(Call);
 
     private PoolTicket Ticket { get; init; } = null!;
 
@@ -247,8 +263,18 @@ internal sealed partial class XaBranch
     /// <inheritdoc/>
     public ValueTask<AloneEnd> DecideAsync(CancellationToken cancellation) =>
         Connection.FinalStatement is null && LockedAt is null
-            ? _kind.DecideAsync(DecisionTable.KeyOf(Name), cancellation)
+            ? _kind.DecideAsync(DecisionKey, cancellation)
             : FinishAndDecideAsync(cancellation);
+
+    bool ISessionBranch.TryNameCaller(ManagerIdentity caller)
+    {
+        if (IsInStore && caller.Log.Hash is not 0 and ulong log)
+        {
+            TwoPhase!.SetName(Name with { DecidedBy = log, NamesCaller = true });
+        }
+
+        return Name.NamesCaller;
+    }
 
     Task<bool> IObservableBranch.IsFinishedAsync() => PreparedCheck.IsGoneAsync(
         Where, found => Name.Action.Equals(found.Managed?.Action) && Branch.Equals(found.Managed?.Branch));

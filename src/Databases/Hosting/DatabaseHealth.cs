@@ -129,6 +129,8 @@ internal sealed class DatabaseHealth(DatabaseSet databases, WorkerParts parts, b
             ? "It began while the log store was down. Its deciding database is unreachable, or may be an old copy."
         : !isOwn ? $"Only the manager of its own log{(branch.Managed is { } name ? $", {name.Manager}," : "")} ends it."
         : !branch.MayBeEnded ? $"The manager's role may not finish the branches of the role {branch.Owner}."
+        : branch.Managed?.Call is { } call
+            ? $"The database of its caller {call.Action.Owner} decides. No replica of that application has answered."
         : branch.DecidedAt is not null
             ? "Its application hangs, or its deciding database is unreachable or no longer registered."
         : "Its application hangs, or its transaction is in doubt.";

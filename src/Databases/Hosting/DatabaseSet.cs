@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Ccr.Databases.Recovery;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
 
@@ -14,7 +15,14 @@ internal sealed class DatabaseSet(WorkerParts parts, string socket) : IAsyncDisp
     /// <summary>What deciding databases have answered.</summary>
     public SeenDecisions Seen { get; } = new(parts.Registry.DecisionsFile, parts.Logger);
 
-    public DecisionLookup Decisions => field ??= new(() => Known, parts.Options.OnePhase) { Seen = Seen };
+    /// <summary>Null where no manager runs.</summary>
+    public CallRecovery? Calls { get; init; }
+
+    public DecisionLookup Decisions => field ??= new(() => Known, parts.Options.OnePhase)
+    {
+        Seen = Seen,
+        AskCaller = Calls is null ? null : Calls.AskCallerAsync,
+    };
 
     /// <summary>All that are registered, whether they can be used or not.</summary>
     public IEnumerable<KnownDatabase> Known => All.Select(one => one.Known).Concat(NotServed.Select(

@@ -41,7 +41,8 @@ internal sealed class ManagerCleanup(DatabaseSet databases, WorkerParts parts)
             databases.Seen.Forget(seen, shown.Select(one => one.DecidedAt?.Action).OfType<Guid>().ToHashSet());
         }
 
-        return cleanup.Deleted > 0;
+        int ofCalls = databases.Calls is { } calls ? await calls.CleanUpAsync(stop).ConfigureAwait(false) : 0;
+        return cleanup.Deleted + ofCalls > 0;
     }
 
     private async Task<KnownDatabase[]?> ParticipantsAsync(CancellationToken cancel)

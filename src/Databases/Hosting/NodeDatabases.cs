@@ -2,8 +2,11 @@ using System.Data.Common;
 using Ccr.CcrManager;
 using Ccr.CcrManager.Health;
 using Ccr.Client;
+using Ccr.Core.Protocol.Messages.Link;
+using Ccr.Databases.Recovery;
 using Ccr.Protocol;
 using Ccr.Protocol.Messages;
+using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
 using Microsoft.Extensions.Logging;
 
@@ -26,6 +29,7 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
     private DatabaseHealth? _health;
     private OrphanHandler? _orphans;
     private ManagerQueries? _questions;
+    private CallAnswers? _callAnswers;
     private Task _configuring = Task.CompletedTask;
     private Task _sweeping = Task.CompletedTask;
     private ManagerCleanup? _sweep;
@@ -98,13 +102,18 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
         string socket = surroundings.Layout.ManagerSocket;
         options.Catalog.Node ??= surroundings.Identity.Node;
         options.Time = surroundings.Time;
-        _databases = new DatabaseSet(parts, socket) { Guard = slot.GuardOf(parts, surroundings), Slot = slot };
+        _questions = new ManagerQueries(socket, surroundings.Time);
+        _databases = new DatabaseSet(parts, socket)
+        {
+            Guard = slot.GuardOf(parts, surroundings),
+            Slot = slot,
+            Calls = new CallRecovery(_questions, surroundings.Identity, slot.Lineage),
+        };
         options.Tenants?.Hold(registry);
         _databases.Tenants = options.Tenants is { } tenants && surroundings is { IsAdopted: false, Log: { } log }
             ? new RegisteredTenants(tenants, _databases, parts, log)
             : null;
         _registrar = new Registrar(_databases, parts);
-        _questions = new ManagerQueries(socket, surroundings.Time);
         _orphans = new OrphanHandler(_databases, parts, _questions);
         _health = new DatabaseHealth(_databases, parts, surroundings.IsAdopted);
 
@@ -134,7 +143,7 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
             await ServeAllAsync(registry, slot, cancellation).ConfigureAwait(false);
         }
 
-        _sweep = new ManagerCleanup(_databases, parts);
+        (_callAnswers, _sweep) = (new(slot.Lineage, surroundings.Time), new(_databases, parts));
         StoredOrderReader? orders = slot.TakesOrders ? new(surroundings, _databases, _questions) : null;
         _sweeping = Task.WhenAll(
             Task.Run(() => _sweep.RunAsync(_stopping.Token), CancellationToken.None),
@@ -168,6 +177,10 @@ internal sealed class NodeDatabases(DatabasesOptions options) : IManagerCompanio
             answer(new RequestRefused(reference, new Refusal(RefusalCode.Resource, e.Message)));
         }
     });
+
+    public Task<CallAnswer> AnswerAsync(NodeName peer, CallQuestion question) => IsRunning
+        ? Task.Run(() => _callAnswers!.AnswerAsync(peer, question))
+        : Task.FromResult(CallAnswer.Unknown("It is starting or stopping."));
 
     public void ClientLeft() => Volatile.Read(ref _sweep)?.ClientLeft();
 

@@ -19,6 +19,9 @@ internal enum OutcomeKind
     /// <summary>Another node decides.</summary>
     InDoubt,
 
+    /// <summary>The caller's database decides, which only the caller can read.</summary>
+    Caller,
+
     /// <summary>A one-phase database decides, which only the application can read.</summary>
     OnePhase,
 
@@ -67,6 +70,7 @@ internal sealed record BranchOutcome(OutcomeKind Kind, LogContent? Record = null
             { } other => new(OutcomeKind.Held, other),
             null when branches.Any(one => OutcomeTable.MayDecide(one.DecidedAt)) => new(OutcomeKind.OnePhase),
             null when slot is null => new(OutcomeKind.NoLog),
+            null when branches.Any(one => one.Managed?.Call is not null) => new(OutcomeKind.Caller),
             null when slot.Live is null => new(OutcomeKind.Unreadable),
             null when branches.Any(one => StoreBranches.EpochOf(one, slot.Row.Log) > slot.Row.Epoch) =>
                 new(OutcomeKind.LostStart),

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Ccr.CcrManager;
 using Ccr.Client;
+using Ccr.Databases.LogStore;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
 
@@ -198,6 +199,8 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
     }
 
     public bool TakesOrders => true;
+
+    public StoreLineage? Lineage => _store.Databases.StoreDialect.NamesAtPrepare ? new(_store, Log.Self) : null;
 
     public (long Timeline, bool MayChange) FollowFailovers(DatabaseRegistry registry, string database, long timeline)
     {

@@ -34,6 +34,8 @@ internal sealed partial class StoreDatabases
 
     public string StoreName => _store.Name;
 
+    public SqlDatabase Store => Catalog[_store];
+
     public string StoreAddress { get; }
 
     public StoreSql StoreSql => _options.Kinds.Find(_store.Kind)!.Store!;

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Ccr.Client;
+using Ccr.Core.Protocol.Messages.Link;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
@@ -18,12 +19,22 @@ internal sealed class DecisionLookup(Func<IEnumerable<KnownDatabase>> databases,
     /// <summary>Caches outcomes, for use while their database is down. Null without a cache.</summary>
     public SeenDecisions? Seen { get; init; }
 
+    /// <summary>Asks the replicas of a caller. Null where no manager has links.</summary>
+    public Func<CallName, CancellationToken, Task<(bool? Commits, string WhyNot)>>? AskCaller { get; init; }
+
     /// <summary>
     /// Finds the outcome of a branch whose log has no commit record. If it is unknown now, Commits is null and WhyNot
     /// has the reason.
     /// </summary>
     public async Task<(bool? Commits, string WhyNot)> AskAsync(DecisionPlace place, CancellationToken cancel)
     {
+        if (place.Call is { } call)
+        {
+            return AskCaller is null
+                ? (null, "its caller's database decides.")
+                : await AskCaller(call, cancel).ConfigureAwait(false);
+        }
+
         (bool? Commits, string WhyNot) answer = Seen?.Of(place) is { } seen ? (seen, "")
             : OutcomeTable.MayDecide(place) ? await OutcomeTable.AskAsync(onePhase, place, cancel).ConfigureAwait(false)
             : (null, "");

@@ -1,4 +1,5 @@
 using Ccr.CcrManager;
+using Ccr.Databases.LogStore;
 
 namespace Ccr.Resources.Databases;
 
@@ -18,6 +19,9 @@ internal interface IDatabaseSlot
 
     /// <summary>The slot was just taken from its owner. A missing database is reported later, by the store.</summary>
     bool IsJustTaken => false;
+
+    /// <summary>Null unless the log store is in a database that can take part in calls without a log.</summary>
+    StoreLineage? Lineage => null;
 
     /// <summary>Follows a database's timeline through the failovers that are known to have lost nothing.</summary>
     /// <returns>

@@ -110,6 +110,11 @@ internal sealed class FrozenLogs
     /// </summary>
     public async Task<bool> MayCommitAsync(PreparedBranch branch, CancellationToken cancel)
     {
+        if (branch.Managed?.Call is { } call && !Has(call.CallerLog))
+        {
+            return true; // the database of that log decides, and is not paused
+        }
+
         ulong first = LogOf(branch)!.Value;
         AtomicActionId action =
             branch.Managed?.Action ?? branch.Assisted!.Value.ActionAt(_byLog[first].First().Row.Identity.Node);

@@ -28,6 +28,7 @@ internal sealed class OutboxActions(CcrSetup setup, MessageDatabase[] others)
     {
         lock (root.State.Lock)
         {
+            root.AtManager.HasMessages = true;
             Note(root, root.Enlisted.Aside is { } decider ? root.Enlisted.All.Append(decider) : root.Enlisted.All);
         }
 

@@ -58,6 +58,8 @@ internal sealed partial class ManagerHost : IManagerHost, IAsyncDisposable
 
     public Client.Settings.IServiceNetwork? Network => _setup.Network;
 
+    public Client.Ending.DeclinedOffers Declined => field ??= new(_setup.Time);
+
     public string? WhyUnavailable => Runner.Ask(static owner => owner.WhyUnavailable)?.ToString();
 
     /// <summary>

@@ -40,7 +40,7 @@ public sealed class PropagationTests(Servers servers, ITestOutputHelper output) 
         await AssertEndedAsync(2, isThere: true, orders, bills);
         await AssertEndedAsync(1, isThere: false, orders, bills);
         await AssertEndedAsync(-1, isThere: false, orders, bills);
-        Assert.Single(Seen.Lines("a service or another resource takes part"));
+        Assert.Empty(Seen.Lines("logs decide calls"));
 
         async Task OrderAsync(int row, bool completes)
         {

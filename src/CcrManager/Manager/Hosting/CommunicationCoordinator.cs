@@ -1,6 +1,7 @@
 using Ccr.CcrManager.Health;
 using Ccr.CcrManager.Lanes;
 using Ccr.CcrManager.Links;
+using Ccr.CcrManager.Manager.Links;
 using Ccr.CcrManager.Operator;
 using Ccr.CcrManager.Replicas;
 using Ccr.CcrManager.Sessions;
@@ -65,15 +66,20 @@ internal sealed class CommunicationCoordinator : IAsyncDisposable
         Completions = new CompletionWatch(lanes, new CompletionRoutes(Links, _dialer, home), time);
         (Locks, Rollbacks) = (new ServerLocks(registry, time), new RecentRollbacks(time));
         OpenViews views = new(lanes, Sessions, Links, Locks, time);
-        _linkReceiver = new(Links, handshake, lanes, _traces, views, Completions, new(Links, Sessions), time, logger);
+        CallQueries calls = new(Links, _dialer, lanes, time) { Databases = () => Handlers!.Databases };
+        _linkReceiver =
+            new(Links, handshake, lanes, _traces, views, Completions, new(Links, Sessions), calls, time, logger);
         _dialer.Sink = _linkReceiver;
         Links.Osi = new OsiNetwork(Links, handshake, _linkReceiver, lanes, options, _credentials, time, logger);
         _linkWatch = new LinkWatch(Links, options, time);
-        Router = new LaneRouter(Sessions, Links, _dialer, location);
+        Router = new LaneRouter(Sessions, Links, _dialer, location, calls);
 
         StatusReporter status = new(Links, Sessions, registry, counters, time);
         OperatorHandler operators = new(lanes, Links, _traces, views, Rollbacks, status, state.Held, logger);
-        Handlers = new(new ActionNumbers(Self), registry, location, Links, operators, Completions, _linkReceiver.Waits);
+        Handlers = new(new ActionNumbers(Self), registry, location, Links, operators, Completions, _linkReceiver.Waits)
+        {
+            Calls = calls,
+        };
         _peerHealth = new PeerHealth(Links, _dialer, options);
         _linkReceiver.Survey = Handlers.Survey = _survey = new(Links, _dialer, _peerHealth, home.Membership, time);
         _access = SocketAccess.Of(options.Access);

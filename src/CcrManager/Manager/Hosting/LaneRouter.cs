@@ -1,7 +1,9 @@
 using Ccr.AtomicActions.Contract;
 using Ccr.CcrManager.Lanes;
 using Ccr.CcrManager.Links;
+using Ccr.CcrManager.Manager.Links;
 using Ccr.CcrManager.Sessions;
+using Ccr.Core.Protocol.Messages.Link;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Transport;
@@ -10,7 +12,8 @@ namespace Ccr.CcrManager;
 
 /// <summary>Routes the lanes' output to sessions, links and the Location Server.</summary>
 internal sealed class LaneRouter(
-    SessionTable sessions, LinkTable links, LinkDialer dialer, LocationHandler location) : ILaneRouter
+    SessionTable sessions, LinkTable links, LinkDialer dialer, LocationHandler location, CallQueries calls)
+    : ILaneRouter
 {
     /// <inheritdoc/>
     public FramedConnection? Send(LinkId link, LinkMessage message) => links.Send(link, message);
@@ -24,7 +27,17 @@ internal sealed class LaneRouter(
     }
 
     /// <inheritdoc/>
-    public void SendToNode(NodeName node, LinkMessage message) => dialer.Send(node, message);
+    public void SendToNode(NodeName node, LinkMessage message)
+    {
+        if (message is CallRequest request)
+        {
+            _ = calls.AskForLaneAsync(node, request.Question);
+        }
+        else
+        {
+            dialer.Send(node, message);
+        }
+    }
 
     /// <inheritdoc/>
     public void Connect(int lane, ConnectTo wanted) => dialer.Connect(lane, wanted);

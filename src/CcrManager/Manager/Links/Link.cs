@@ -1,6 +1,7 @@
 using Ccr.AtomicActions.Contract;
 using Ccr.CcrManager.Lanes;
 using Ccr.CcrManager.Operator;
+using Ccr.Core.Protocol.Messages.Link;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -70,7 +71,13 @@ internal sealed class Link(LinkId id, bool openedHere, NodeName expected, long o
     public bool ReportsOpen { get; set; }
 
     /// <summary>This node's questions to the peer about open transactions.</summary>
-    public ViewQuestions Views { get; } = new();
+    public PeerQuestions<OpenView> Views { get; } = new();
+
+    /// <inheritdoc cref="LinkHello.DecidesCalls"/>
+    public bool DecidesCalls { get; set; }
+
+    /// <summary>This node's questions to the peer about calls.</summary>
+    public PeerQuestions<CallAnswer> Calls { get; } = new();
 
     /// <summary>
     /// What the peer has said of itself, while it is asked whether its log goes on from what was seen.

@@ -106,9 +106,22 @@ internal sealed partial class LinkDialer : IAsyncDisposable
             {
                 Target target = TargetOf(wanted.Node);
                 target.Askers.Add(lane);
-                target.WantedUntil = _time.GetTimestamp() // until the lane has asked again
-                    + (2L * _options.RecoverBackoffMsMax * _time.TimestampFrequency / 1000);
                 target.Hint = wanted.AddressHint.Length > 0 ? wanted.AddressHint : target.Hint;
+                Want(wanted.Node);
+            }
+        }
+    }
+
+    /// <summary>Recovery needs a link to this node, and will ask again while it does.</summary>
+    public void Want(NodeName node)
+    {
+        lock (_lock)
+        {
+            if (_table.To(node, ownOnly: true) is null)
+            {
+                Target target = TargetOf(node);
+                target.WantedUntil =
+                    _time.GetTimestamp() + (2L * _options.RecoverBackoffMsMax * _time.TimestampFrequency / 1000);
                 Dial(target);
             }
         }

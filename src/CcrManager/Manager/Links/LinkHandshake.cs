@@ -32,6 +32,7 @@ internal sealed class LinkHandshake(
             ReportsWaits = true,
             ReportsOpen = true,
             ReportsVisible = link.Connection is TcpLinkConnection,
+            DecidesCalls = link.Connection is TcpLinkConnection,
             Introducer = link.Introducer,
         });
         link.Connection.Flush();
@@ -45,13 +46,13 @@ internal sealed class LinkHandshake(
             case LinkHello hello when !link.OpenedHere:
                 (link.PeerRelease, link.ReportsCompletion) = (hello.Release, hello.ReportsCompletion);
                 (link.ReportsVisible, link.ReportsWaits) = (hello.ReportsVisible, hello.ReportsWaits);
-                link.ReportsOpen = hello.ReportsOpen;
+                (link.ReportsOpen, link.DecidesCalls) = (hello.ReportsOpen, hello.DecidesCalls);
                 TakeHello(link, LinkHelloFacts.Of(hello));
                 break;
             case LinkWelcome welcome when link.OpenedHere:
                 (link.PeerRelease, link.ReportsCompletion) = (welcome.Release, welcome.ReportsCompletion);
                 (link.ReportsVisible, link.ReportsWaits) = (welcome.ReportsVisible, welcome.ReportsWaits);
-                link.ReportsOpen = welcome.ReportsOpen;
+                (link.ReportsOpen, link.DecidesCalls) = (welcome.ReportsOpen, welcome.DecidesCalls);
                 TakeWelcome(link, LinkHelloFacts.Of(welcome));
                 break;
             case Reached when link.Asked is { } peer:
@@ -164,6 +165,7 @@ internal sealed class LinkHandshake(
             ReportsWaits = true,
             ReportsOpen = true,
             ReportsVisible = link.Connection is TcpLinkConnection,
+            DecidesCalls = link.Connection is TcpLinkConnection,
         });
     }
 

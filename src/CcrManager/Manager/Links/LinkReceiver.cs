@@ -1,7 +1,9 @@
 using Ccr.AtomicActions.Contract;
 using Ccr.CcrManager.Health;
 using Ccr.CcrManager.Lanes;
+using Ccr.CcrManager.Manager.Links;
 using Ccr.CcrManager.Operator;
+using Ccr.Core.Protocol.Messages.Link;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -16,7 +18,7 @@ namespace Ccr.CcrManager.Links;
 /// </summary>
 internal sealed class LinkReceiver(
     LinkTable table, LinkHandshake greeting, LaneSet lanes, TraceHandler traces, OpenViews views,
-    CompletionWatch completions, WaitRelay waits, TimeProvider time, ILogger logger) : IFrameSink
+    CompletionWatch completions, WaitRelay waits, CallQueries calls, TimeProvider time, ILogger logger) : IFrameSink
 {
     public WaitRelay Waits => waits;
 
@@ -148,6 +150,12 @@ internal sealed class LinkReceiver(
                 break;
             case HealthReply reply:
                 Survey?.Take(link, reply);
+                break;
+            case CallRequest request:
+                _ = calls.AnswerAsync(link, request);
+                break;
+            case CallReply reply:
+                link.Calls.Take(reply.Reference, reply.Answer);
                 break;
             case CompletionNews news:
                 completions.Take(link, news);

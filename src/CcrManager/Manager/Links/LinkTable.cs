@@ -148,6 +148,7 @@ internal sealed class LinkTable(
             lanes.EnqueueAll(new LinkUp(link.Id, peer.Identity, peerLanes, link.OpenedHere, peer.Address)
             {
                 ReportsVisible = link.ReportsVisible && link.Connection is TcpLinkConnection,
+                DecidesCalls = link.DecidesCalls && link.Connection is TcpLinkConnection,
             });
         }
 

@@ -1,4 +1,6 @@
+using Ccr.Core.Protocol.Messages.Link;
 using Ccr.Protocol.Messages;
+using Ccr.Protocol.Names;
 
 namespace Ccr.CcrManager;
 
@@ -10,6 +12,9 @@ internal interface IDatabaseDesk
     /// <paramref name="answer"/> later, from any thread.
     /// </summary>
     void Take(SessionMessage message, Action<SessionMessage> answer);
+
+    /// <summary>Answers a peer's question about a call. It neither blocks nor throws.</summary>
+    Task<CallAnswer> AnswerAsync(NodeName peer, CallQuestion question);
 
     /// <summary>The session of a Client has ended, and the lanes know it. It must not wait.</summary>
     void ClientLeft();

@@ -55,7 +55,7 @@ internal sealed class Session(SessionId id, FramedConnection connection, long op
     public bool ReportsWaits { get; set; }
 
     /// <summary>Null unless it is a Server that has offered to report its locks.</summary>
-    public ViewQuestions? Locks { get; set; }
+    public PeerQuestions<OpenView>? Locks { get; set; }
 
     /// <summary>The user of its process, as the system reports it. Null if the system does not.</summary>
     public string? User => field ??= Connection.PeerUserId is { } user ? Accounts.NameOfUser(user) : null;

@@ -1,6 +1,8 @@
 using Ccr.CcrManager.Health;
 using Ccr.CcrManager.Links;
+using Ccr.CcrManager.Manager.Links;
 using Ccr.CcrManager.Operator;
+using Ccr.Core.Protocol.Messages.Session;
 using Ccr.Protocol.Messages;
 
 namespace Ccr.CcrManager.Sessions;
@@ -37,6 +39,8 @@ internal sealed class SessionHandlers
     public CompletionWatch Completions { get; }
 
     public WaitRelay Waits { get; }
+
+    public required CallQueries Calls { get; init; }
 
     /// <summary>Set before the first session.</summary>
     public MaintenanceHandler? Maintenance { get; set; }
@@ -100,6 +104,12 @@ internal sealed class SessionHandlers
     /// <summary>False when the message is not about databases.</summary>
     public bool TakeAboutDatabases(Session session, SessionMessage message)
     {
+        if (message is AskReplicas ask)
+        {
+            _ = Calls.AskForSessionAsync(session, ask);
+            return true;
+        }
+
         if (message is not (RegisterDatabase or AskOrphans or ResolveOrphan or ScanDatabases))
         {
             return false;

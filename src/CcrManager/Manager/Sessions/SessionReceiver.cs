@@ -1,6 +1,7 @@
 using Ccr.AtomicActions.Contract;
 using Ccr.CcrManager.Lanes;
 using Ccr.CcrManager.Operator;
+using Ccr.Core.Protocol.Messages.Session;
 using Ccr.Protocol;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Messages;
@@ -146,7 +147,7 @@ internal sealed class SessionReceiver(
             case Acknowledge acknowledge:
                 Acknowledged(session, acknowledge, octets);
                 return true;
-            case TransOpenSub or AskVotes or TransClose or TransRollback or AskOutcome or Done:
+            case TransOpenSub or AskVotes or OfferDecision or TransClose or TransRollback or AskOutcome or Done:
             case Enlist { Branch: null } or Prepared { Branch: null }:
                 ToLane(session, ((IActionMessage)message).Action, message, octets);
                 return true;

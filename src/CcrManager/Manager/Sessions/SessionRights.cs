@@ -1,3 +1,4 @@
+using Ccr.Core.Protocol.Messages.Session;
 using Ccr.Protocol.Messages;
 using Ccr.Transport;
 using Microsoft.Extensions.Logging;
@@ -37,7 +38,7 @@ internal sealed class SessionRights(SocketAccess access, ILogger logger)
         Hello => Rights.Serve,
         RegisterDatabase { Removal: DatabaseRemoval.Gone } => Rights.Resolve, // it ends promises, and may record damage
         RegisterDatabase { Path.Length: > 0 } => Rights.Own, // code that would run as the manager's user
-        RegisterDatabase or ScanDatabases { CopyEvidence: not null } => Rights.Serve,
+        RegisterDatabase or ScanDatabases { CopyEvidence: not null } or AskReplicas => Rights.Serve,
         Resolve or ForgetDamage or ResetNode or ResolveOrphan or DrainNode or RetirePeer or RollBackOpen =>
             Rights.Resolve,
         DeclareGone => Rights.Resolve,
@@ -49,7 +50,7 @@ internal sealed class SessionRights(SocketAccess access, ILogger logger)
     private static bool IsGrantedWithHello(SessionMessage message) => message
         // Clients, and services that take part in a Client's action
         is TransOpen or TransOpenSub or TransClose or TransRollback or AskOutcome or Acknowledge
-        or LeaseActions or Enlist or Prepared or WaitNotice or AskCompletion or AskVotes
+        or LeaseActions or Enlist or Prepared or WaitNotice or AskCompletion or AskVotes or OfferDecision
         // Servers
         or Register or Found or Begun or Ready or NoChange or BranchRefused or Done or NodeHealth or OpenReport
         // the Location Server
@@ -62,5 +63,5 @@ internal sealed class SessionRights(SocketAccess access, ILogger logger)
         is Welcome or RequestRefused or TransOpenAck or TransOpenSubAck or DoneCommit or RolledBack or OutcomeIs
         or Registered or Begin or Prepare or Commit or CommitOnePhase or RollbackBranch or ForgetBranch or NotMine
         or Locate or Peers or Status or Actions or Trace or Accomplished or Leased or Orphans
-        or LogReached or Completions or Rollbacks;
+        or LogReached or Completions or Rollbacks or OfferAnswered or ReplicaAnswered;
 }

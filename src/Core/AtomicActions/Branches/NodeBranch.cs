@@ -1,4 +1,5 @@
 using Ccr.AtomicActions.Contract;
+using Ccr.Core.Protocol.Messages.Link;
 using Ccr.Protocol.Apdus;
 using Ccr.Protocol.Machine;
 using Ccr.Protocol.Messages;
@@ -73,6 +74,9 @@ internal abstract class NodeBranch : IAssociationUser, IDeadlineOwner
     /// <summary>C-ROLLBACK-RI was sent, and no answer has come.</summary>
     private protected abstract bool IsRollingBack { get; }
 
+    /// <summary>What recovery asks the other application instead of C-RECOVER, or null (ADR 0051).</summary>
+    private protected abstract CallQuestion? Question { get; }
+
     /// <summary>The other node has not answered our ROLLBACK in time: it is presumed.</summary>
     internal void PresumeRolledBack()
     {
@@ -89,7 +93,28 @@ internal abstract class NodeBranch : IAssociationUser, IDeadlineOwner
         {
             _backoff.Reset();
             Lane.Deadlines.Clear(this, DeadlineKind.RecoverRetry);
-            Acquire();
+            TryToRecover();
+        }
+    }
+
+    /// <summary>Ends the association, so that both ends go on as after its loss.</summary>
+    internal void Disconnect(string why) => Association?.Break(RefusalCode.Asked, why);
+
+    /// <summary>Takes a replica's answer, if the branch still has that question.</summary>
+    internal void Answered(CallQuestion question, CallAnswer answer)
+    {
+        if (!IsToRecover || question != Question)
+        {
+            return;
+        }
+
+        if (answer.Result == CallResult.Unknown)
+        {
+            AssociationFailed(new Refusal(RefusalCode.NodeUnreachable, answer.WhyUnknown));
+        }
+        else
+        {
+            Answered(answer.Result == CallResult.Yes);
         }
     }
 
@@ -157,7 +182,7 @@ internal abstract class NodeBranch : IAssociationUser, IDeadlineOwner
     {
         if (kind == DeadlineKind.RecoverRetry && IsToRecover)
         {
-            Acquire();
+            TryToRecover();
         }
         else if (kind == DeadlineKind.RecoverAnswer && IsAsking)
         {
@@ -167,6 +192,9 @@ internal abstract class NodeBranch : IAssociationUser, IDeadlineOwner
 
     /// <summary>The association of the branch, or of its recovery, is gone: the machine is told.</summary>
     private protected abstract void ApplyLoss(string reason);
+
+    /// <summary>Takes the answer to <see cref="Question"/>.</summary>
+    private protected abstract void Answered(bool isYes);
 
     private protected void Acquire() => Lane.Associations.Acquire(Node, Action, this, Address);
 
@@ -254,6 +282,19 @@ internal abstract class NodeBranch : IAssociationUser, IDeadlineOwner
 
     private protected static UserData DataOf(Refusal? why) =>
         why is null ? UserData.None : UserData.Of(new RefusalData(why));
+
+    private void TryToRecover()
+    {
+        if (Question is not { } question)
+        {
+            Acquire();
+            return;
+        }
+
+        Lane.Emit(new SendToNode(Node, new CallRequest(0, question), 0));
+        Lane.Trace(Action, Lane.SelfLabel, WirePhrases.ManagerLabel + Node.Value, $"Ask{question.Topic}");
+        Retry(Lane.Options.RecoverAnswerTimeoutMs);
+    }
 
     private void Met(Association? association) =>
         Address = association is { Peer.Address: { Length: > 0 } address } ? address : Address;

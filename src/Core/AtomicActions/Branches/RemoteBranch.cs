@@ -1,4 +1,5 @@
 using Ccr.AtomicActions.Contract;
+using Ccr.Core.Protocol.Messages.Link;
 using Ccr.Protocol;
 using Ccr.Protocol.Apdus;
 using Ccr.Protocol.Machine;
@@ -47,6 +48,14 @@ internal sealed class RemoteBranch : NodeBranch
     /// <summary>One more Server may be added to this branch.</summary>
     internal bool CanExtend => State is SuperiorState.I0 or SuperiorState.SA;
 
+    /// <summary>The subordinate may let the database of this root's Client decide.</summary>
+    internal bool TakesOffer =>
+        State == SuperiorState.SA && Association is { Peer.DecidesCalls: true } && SlotNames.IsShared(Node);
+
+    /// <summary>A service without a record would answer C-RECOVER with "done" while its branch is prepared.</summary>
+    private protected override CallQuestion? Question =>
+        Coordinator.Offer is { MayBePrepared: true, Call: var call } ? new(CallTopic.End, call) : null;
+
     private protected override bool IsToRecover => State == SuperiorState.DC && !IsAbandoned;
 
     private protected override bool IsAsking => State == SuperiorState.SV;
@@ -80,6 +89,8 @@ internal sealed class RemoteBranch : NodeBranch
             Apply(SuperiorEvent.PrepareReq);
         }
     }
+
+    internal void Send(DecidedBy by) => Association?.Send(new DeciderData(Association.Number, by));
 
     /// <summary>The decision is commit, durable at <paramref name="after"/>.</summary>
     internal void Commit(long after)
@@ -216,6 +227,10 @@ internal sealed class RemoteBranch : NodeBranch
             IsVisible = true;
             Coordinator.Settled();
         }
+        else if (data is DeciderData decider && Coordinator.Offer is { } offer)
+        {
+            offer.Answered(decider.By, association.Peer);
+        }
         else if (data is ReplicaData proposal)
         {
             Coordinator.Replicas.Proposed(this, association, proposal);
@@ -247,8 +262,25 @@ internal sealed class RemoteBranch : NodeBranch
 
     internal BranchStatus Status() => new(Id, WirePhrases.NodeLabel + Node.Value, State.ToString());
 
-    private protected override void ApplyLoss(string reason) =>
+    private protected override void ApplyLoss(string reason)
+    {
         Apply(IsAsking ? SuperiorEvent.RecoveryLoss : SuperiorEvent.Loss, reason: reason);
+        Coordinator.Offer?.AssociationLost();
+    }
+
+    /// <summary>Once the branch has ended, C-RECOVER fetches the report of any damage.</summary>
+    private protected override void Answered(bool isYes)
+    {
+        if (isYes)
+        {
+            Coordinator.Offer!.MayBePrepared = false;
+            RetryNow();
+        }
+        else
+        {
+            RetryLater(answered: true);
+        }
+    }
 
     private static SuperiorEvent EventOf(Apdu apdu) => apdu switch
     {

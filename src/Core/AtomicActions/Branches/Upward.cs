@@ -1,4 +1,5 @@
 using Ccr.AtomicActions.Contract;
+using Ccr.Core.Protocol.Messages.Link;
 using Ccr.Protocol.Apdus;
 using Ccr.Protocol.Machine;
 using Ccr.Protocol.Messages;
@@ -12,7 +13,7 @@ namespace Ccr.AtomicActions;
 internal sealed class Upward : NodeBranch
 {
     private readonly SubordinateMachine _machine;
-    private bool _begunAnswered;
+    private bool _begunAnswered, _isOffered;
 
     internal Upward(
         Lane lane,
@@ -42,6 +43,18 @@ internal sealed class Upward : NodeBranch
     internal Association? WhileUndecided => State is SubordinateState.UA or SubordinateState.UP ? Association : null;
 
     internal bool NochangeAllowed => Association?.NochangeOffered ?? false;
+
+    /// <summary>
+    /// The root, if it has offered its database, and one Server is all that there is below. Only that Server knows
+    /// whether its work is in one database that can accept.
+    /// </summary>
+    internal ManagerIdentity? OfferingCaller => _isOffered && Coordinator.Branches.Remotes is []
+        && Coordinator.Branches.Locals.Count(branch => !branch.IsEnlisted) == 1 ? Superior : null;
+
+    /// <summary>Set if the root's database decides. No log then has a record, and nothing is presumed.</summary>
+    internal CallName? Call { get; private set; }
+
+    private protected override CallQuestion? Question => Call is null ? null : new(CallTopic.Decision, Call);
 
     private protected override bool IsToRecover => State == SubordinateState.DU && !IsAbandoned;
 
@@ -81,10 +94,19 @@ internal sealed class Upward : NodeBranch
         }
     }
 
-    /// <summary>C-READY, after log-ready is forced.</summary>
+    /// <summary>The Server has prepared its only branch under a name that leads to the root's database.</summary>
+    internal void AcceptOffer() =>
+        Call = OfferingCaller is null ? null : new CallName(Action, Superior.Log.Hash, Lane.Self);
+
+    /// <summary>C-READY, after log-ready is forced. If the root's database decides, there is no record.</summary>
     internal void Ready(long after)
     {
         After = after;
+        if (Call is not null)
+        {
+            Association?.Send(new DeciderData(Association.Number, DecidedBy.CallerDatabase));
+        }
+
         Apply(SubordinateEvent.ReadyReq);
     }
 
@@ -157,11 +179,10 @@ internal sealed class Upward : NodeBranch
     /// </summary>
     internal void SuperiorFinished(ManagerIdentity last)
     {
-        if (IsToRecover && last.Node == Superior.Node && last.Log == Superior.Log && last.Epoch >= Superior.Epoch)
+        if (IsToRecover && Call is null
+            && last.Node == Superior.Node && last.Log == Superior.Log && last.Epoch >= Superior.Epoch)
         {
-            Note = "";
-            Apply(SubordinateEvent.RecoverUp);
-            Apply(SubordinateEvent.RecoverRcUnknown, apdu: RecoverRcOf(RecoveryState.Unknown));
+            Answered(isYes: false);
         }
     }
 
@@ -240,6 +261,12 @@ internal sealed class Upward : NodeBranch
             return;
         }
 
+        if (data is DeciderData decider)
+        {
+            Offered(association, decider.By);
+            return;
+        }
+
         if (data is ReplicaData chosen)
         {
             Coordinator.Replicas.Answered(chosen);
@@ -256,6 +283,33 @@ internal sealed class Upward : NodeBranch
 
     private protected override void ApplyLoss(string reason) => Apply(
         State is SubordinateState.UV or SubordinateState.UQ ? SubordinateEvent.RecoveryLoss : SubordinateEvent.Loss);
+
+    /// <summary>Goes on as if the superior had answered C-RECOVER with "commit", or with "unknown".</summary>
+    private protected override void Answered(bool isYes)
+    {
+        Note = "";
+        if (isYes)
+        {
+            Apply(SubordinateEvent.RecoverRiCommit);
+            return;
+        }
+
+        Apply(SubordinateEvent.RecoverUp);
+        Apply(SubordinateEvent.RecoverRcUnknown, apdu: RecoverRcOf(RecoveryState.Unknown));
+    }
+
+    private void Offered(Association association, DecidedBy by)
+    {
+        if (by == DecidedBy.CallerDatabase && State == SubordinateState.UA)
+        {
+            _isOffered = Superior.Node == Action.Owner.Node;
+        }
+        else if (by == DecidedBy.Logs && State == SubordinateState.UR && Call is not null)
+        {
+            (Call, After) = (null, Coordinator.Records.Ready(this));
+            association.Send(new DeciderData(association.Number, DecidedBy.Logs), After);
+        }
+    }
 
     private static SubordinateEvent EventOf(Apdu apdu) => apdu switch
     {

@@ -46,6 +46,9 @@ internal sealed record LinkUp(
 
     /// <inheritdoc cref="LinkHello.ReportsVisible"/>
     public bool ReportsVisible { get; init; }
+
+    /// <inheritdoc cref="LinkHello.DecidesCalls"/>
+    public bool DecidesCalls { get; init; }
 }
 
 /// <summary>The lane is to end one of its own associations as soon as that is idle, with the code Asked.</summary>

@@ -43,6 +43,10 @@ internal sealed class ActionClients(Lane lane, Coordinator coordinator) : IDeadl
                 coordinator.AcceptsVisible = close.AcceptsVisible;
                 coordinator.StartVoting();
             }
+            else if (coordinator.Offer is { AwaitsClient: true } && Opener == session)
+            {
+                coordinator.Commit(0); // the Client's database has committed
+            }
             else if (coordinator.Phase == ActionPhase.Committing)
             {
                 TellDecided();
@@ -62,6 +66,13 @@ internal sealed class ActionClients(Lane lane, Coordinator coordinator) : IDeadl
             _areVotesAsked = true;
             coordinator.Branches.PrepareRemotes();
         }
+    }
+
+    /// <summary>The Client waits for its service's vote, and holds locks. It hears of a rollback at once.</summary>
+    internal void AwaitVote(SessionId session, long reference)
+    {
+        (_areVotesAsked, _openerEnlists) = (true, true);
+        _waiters.Add((session, null, reference));
     }
 
     /// <summary>TransRollback.</summary>
@@ -260,6 +271,6 @@ internal sealed class ActionClients(Lane lane, Coordinator coordinator) : IDeadl
             new RolledBack(reference, coordinator.Action, why, [.. coordinator.Damages]), after);
     }
 
-    private void Forgo(SessionId session, long reference) =>
+    internal void Forgo(SessionId session, long reference) =>
         _waiters.RemoveAll(w => w.Session == session && w.Reference == reference);
 }

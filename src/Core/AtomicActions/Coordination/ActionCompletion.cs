@@ -54,6 +54,13 @@ internal sealed class ActionCompletion(Lane lane, Coordinator coordinator, Actio
             return;
         }
 
+        if (up.Call is not null && damage == 0)
+        {
+            Count(Outcome.Committed);
+            up.Committed(0); // the log has no record to forget
+            return;
+        }
+
         // An intermediate with a log-commit need not wait for the flush, because after a crash it would only confirm
         // again. A manual decision has no log-commit, whatever branches are below (docs/internals/adr/0005).
         bool isAwaited = coordinator.DecidedAt == 0 || coordinator.ByHand.Taken is not null;

@@ -1,4 +1,5 @@
 using Ccr.AtomicActions.Contract;
+using Ccr.Core.AtomicActions.Coordination;
 using Ccr.Protocol.Machine;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -18,7 +19,6 @@ internal sealed class Coordinator : IDeadlineOwner
 
     private readonly Lane _lane;
     private readonly Invitations _invitations;
-    private readonly ActionRecords _records;
     private readonly ActionCompletion _end;
     private bool _decidesForSuperior;
     private bool _preparesWhenBegun;
@@ -39,8 +39,8 @@ internal sealed class Coordinator : IDeadlineOwner
         Clients = new ActionClients(lane, this);
         ByHand = new HeuristicDecision(lane, this);
         _invitations = new Invitations(lane, this, path);
-        _records = new ActionRecords(lane, this);
-        _end = new ActionCompletion(lane, this, _records);
+        Records = new ActionRecords(lane, this);
+        _end = new ActionCompletion(lane, this, Records);
     }
 
     internal AtomicActionId Action { get; }
@@ -53,6 +53,8 @@ internal sealed class Coordinator : IDeadlineOwner
 
     internal ActionClients Clients { get; }
 
+    internal ActionRecords Records { get; }
+
     /// <summary>False below a node of an earlier release, and below an OSI partner.</summary>
     internal bool RootChoosesReplicas { get; init; } = true;
 
@@ -61,10 +63,13 @@ internal sealed class Coordinator : IDeadlineOwner
     /// <summary>What an operator decided while it was in doubt.</summary>
     internal HeuristicDecision ByHand { get; }
 
+    /// <summary>Set at a root whose Client's database decides, or is offered for that.</summary>
+    internal OfferedDecision? Offer { get; set; }
+
     internal ActionPhase Phase
     {
         get;
-        private set
+        set
         {
             field = value;
             PhaseSinceMs = _lane.NowMs;
@@ -93,7 +98,7 @@ internal sealed class Coordinator : IDeadlineOwner
     internal Refusal? Why { get; private set; }
 
     /// <summary>Heuristic damage here and below, each counted once (SEM-4).</summary>
-    internal IReadOnlyList<Damage> Damages => _records.Damages;
+    internal IReadOnlyList<Damage> Damages => Records.Damages;
 
     /// <summary>Ancestors and this node, the root first: for C-BEGIN to those below (SEM-11).</summary>
     internal IReadOnlyList<NodeName> PathBelow => _invitations.PathBelow;
@@ -154,7 +159,7 @@ internal sealed class Coordinator : IDeadlineOwner
         Phase = phase;
         PhaseSinceMs = StartedMs;
         Up = up;
-        _records.Recovered();
+        Records.Recovered();
         _lane.Actions.Add(this);
     }
 
@@ -281,7 +286,7 @@ internal sealed class Coordinator : IDeadlineOwner
     /// <summary>The Client, or an operator, asks for rollback.</summary>
     internal bool RollbackAsked(Refusal why, Refusal? cause)
     {
-        if (!IsUndecided || Up is not null)
+        if (!(IsUndecided || Offer is { AwaitsClient: true }) || Up is not null)
         {
             return false;
         }
@@ -296,6 +301,7 @@ internal sealed class Coordinator : IDeadlineOwner
         SessionId? lost = Clients.Opener;
         Clients.Opener = null;
         Branches.OwnerLost(lost);
+        Offer?.Leave();
         if (Phase == ActionPhase.Active && Up is null)
         {
             StartRollback(new Refusal(RefusalCode.Asked, "The Client disconnected before it asked to commit "
@@ -316,7 +322,7 @@ internal sealed class Coordinator : IDeadlineOwner
         }
 
         // With nodes below, the order is a decision of ours: it is recorded before it is passed on.
-        Commit(Branches.Remotes.Any(b => b.IsReady) ? _records.Commit() : 0);
+        Commit(Branches.Remotes.Any(b => b.IsReady) ? Records.Commit() : 0);
     }
 
     /// <summary>C-ROLLBACK-RI or C-RECOVER(unknown) came, or the superior was lost before we were ready.</summary>
@@ -372,7 +378,7 @@ internal sealed class Coordinator : IDeadlineOwner
     internal void NeverBegan(RemoteBranch branch) => Branches.Remove(branch);
 
     /// <summary>A heuristic report arrived from below, or a Server could not do as it was told.</summary>
-    internal void Damaged(Damage damage) => _records.Damaged(damage);
+    internal void Damaged(Damage damage) => Records.Damaged(damage);
 
     /// <summary>A branch has nothing more to say: ends the action when it was the last.</summary>
     internal void Settled()
@@ -427,9 +433,13 @@ internal sealed class Coordinator : IDeadlineOwner
         _lane.Deadlines.Clear(this, DeadlineKind.Vote);
         Branches.OverUnlessPrepared();
         bool nothingChanged = Branches.NothingChanged;
-        if (Up is null || _decidesForSuperior)
+        if (Offer is not null)
         {
-            Commit(nothingChanged ? 0 : _records.Commit());
+            Offer.Voted();
+        }
+        else if (Up is null || _decidesForSuperior)
+        {
+            Commit(nothingChanged ? 0 : Records.Commit());
         }
         else if (nothingChanged && Up.NochangeAllowed && !Branches.Remotes.Any(b => b.State == SuperiorState.SN))
         {
@@ -439,12 +449,12 @@ internal sealed class Coordinator : IDeadlineOwner
         else
         {
             Phase = ActionPhase.Ready;
-            Up.Ready(_records.Ready(Up));
+            Up.Ready(Up.Call is null ? Records.Ready(Up) : 0);
         }
     }
 
     /// <summary>The decision is durable at <paramref name="decided"/>: orders leave behind it.</summary>
-    private void Commit(long decided)
+    internal void Commit(long decided)
     {
         Phase = ActionPhase.Committing;
         DecidedAt = decided;
@@ -473,7 +483,7 @@ internal sealed class Coordinator : IDeadlineOwner
         Settled();
     }
 
-    private void Retire()
+    internal void Retire()
     {
         Phase = ActionPhase.Ended;
         foreach (DeadlineKind kind in OwnDeadlines)

@@ -38,6 +38,12 @@ internal sealed class HeuristicDecision(Lane lane, Coordinator coordinator)
         }
 
         up.Heuristic();
+        if (up.Call is not null)
+        {
+            ResolveCall(session, command, up);
+            return;
+        }
+
         long noted = lane.Append(
             new Heuristic(coordinator.Action, up.Id, command.Decision, lane.UtcUs, command.Operator), forced: true);
         lane.Trace(coordinator.Action, "operator", lane.SelfLabel, $"heuristic {command.Decision}", noted);
@@ -73,6 +79,24 @@ internal sealed class HeuristicDecision(Lane lane, Coordinator coordinator)
         DamageKind.Hazard,
         Taken == Decision.Commit ? DamageTaken.Committed : DamageTaken.RolledBack,
         $"{_by} decided {Taken}; the superior {coordinator.Up.Node} has not said how it decided, and {why}"));
+
+    /// <summary>
+    /// The caller's database forgets its decision once this branch has ended, so the two cannot be compared later.
+    /// </summary>
+    private void ResolveCall(SessionId session, Resolve command, Upward up)
+    {
+        const string Why = "its database decides this call.";
+        (Taken, _by) = (command.Decision, command.Operator);
+        up.Disconnect($"{command.Operator} has resolved the branch manually.");
+        CannotCompare(Why);
+        long noted = coordinator.Records.NoteDamage(
+            Taken == Decision.Commit ? Outcome.Committed : Outcome.RolledBack, reported: false);
+        CarryOut(Taken.Value, _by, noted);
+        coordinator.SuperiorGone(Why);
+        lane.Reply(coordinator.Action, session, new Accomplished(command.Reference,
+            $"{coordinator.Action} is resolved here manually: {command.Decision}. Check whether the database of "
+            + $"{up.Node} has the same outcome. Until 'ccrctl forget', it is recorded as heuristic damage."), noted);
+    }
 
     private void CarryOut(Decision decision, string by, long after)
     {

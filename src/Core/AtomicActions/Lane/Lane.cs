@@ -1,5 +1,6 @@
 using Ccr.AtomicActions.Contract;
 using Ccr.Core.AtomicActions.Contract;
+using Ccr.Core.AtomicActions.Peers;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -255,6 +256,7 @@ internal sealed class Lane
             lane.Associations.ConnectFailed(failed.Node, failed.Reason)),
         NodeReceived received => Handled.By(this, received, static (lane, received) =>
             lane.Damages.Received(received.Node, received.Message)),
+        CallAnswered answered => Handled.By(this, answered, static (lane, answered) => answered.Deliver(lane)),
         ServerUp up => Handled.By(this, up, static (lane, up) =>
             lane.Servers.Up(new(up.Session, up.Server, up.Incarnation, up.Addresses, up.IsDatabase, up.Starts))),
         ActionsLeased leased => Handled.By(this, leased, static (lane, leased) => lane.Leases.Add(leased)),

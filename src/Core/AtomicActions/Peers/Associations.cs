@@ -1,4 +1,5 @@
 using Ccr.AtomicActions.Contract;
+using Ccr.Core.Protocol.Messages.Link;
 using Ccr.Protocol;
 using Ccr.Protocol.Apdus;
 using Ccr.Protocol.Messages;
@@ -138,6 +139,8 @@ internal sealed class Peer(LinkUp up)
     internal bool IsPartner { get; } = up.PartnerTitle is not null;
 
     internal bool ReportsVisible { get; } = up.ReportsVisible;
+
+    internal bool DecidesCalls { get; } = up.DecidesCalls;
 
     internal string Label { get; } = WirePhrases.ManagerLabel + up.Peer.Node.Value;
 
@@ -327,7 +330,7 @@ internal sealed class Associations(Lane lane)
                 }
 
                 break;
-            case ExtendData or ExtendedData or AskVisibleData or VisibleData or ReplicaData
+            case ExtendData or ExtendedData or AskVisibleData or VisibleData or ReplicaData or DeciderData
                 when association is { Established: true, User: not null }:
                 association.User.Received(association, message);
                 break;

@@ -55,6 +55,11 @@ internal sealed class Enlistments(Lane lane)
                 return;
             }
         }
+
+        if (prepared.NamesCaller)
+        {
+            coordinator.Up?.AcceptOffer();
+        }
     }
 
     private Refusal? Objection(Coordinator coordinator, ApplicationBranch branch)

@@ -1,4 +1,6 @@
 using Ccr.AtomicActions.Contract;
+using Ccr.Core.AtomicActions.Coordination;
+using Ccr.Core.Protocol.Messages.Session;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -30,6 +32,9 @@ internal sealed class SessionMessages(Lane lane)
                 break;
             case AskVotes votes:
                 lane.Actions.Root(votes.Action)?.Clients.AskVotes(session);
+                break;
+            case OfferDecision offer:
+                OfferedDecision.Take(lane, session, offer);
                 break;
             case Enlist enlist:
                 lane.Clients.Enlist(session, enlist);
@@ -72,6 +77,7 @@ internal sealed class SessionMessages(Lane lane)
         {
             TransClose => (null, "TransClose"),
             AskVotes => (null, "AskVotes"),
+            OfferDecision offer => (null, $"{offer.Step}Decision"),
             TransRollback => (null, "Rollback"),
             Enlist enlist => (enlist.Branch, "Enlist"),
             Prepared prepared => (prepared.Branch, "Prepared"),

@@ -16,6 +16,18 @@ public readonly record struct LogIdentity(UInt128 Value)
         init => (_upper, _lower) = ((ulong)(value >> 64), (ulong)value);
     }
 
+    /// <summary>FNV-1a, 64 bits, of the 16 octets, its upper 16 bits folded into the lower 48.</summary>
+    internal ulong Hash
+    {
+        get
+        {
+            Span<byte> octets = stackalloc byte[Octets];
+            Write(octets);
+            ulong hash = StableHash.Of64(octets);
+            return (hash >> 48) ^ (hash & ((1UL << 48) - 1));
+        }
+    }
+
     /// <summary>Reads 16 octets, big-endian.</summary>
     internal static LogIdentity Read(ReadOnlySpan<byte> octets) =>
         new(System.Buffers.Binary.BinaryPrimitives.ReadUInt128BigEndian(octets));

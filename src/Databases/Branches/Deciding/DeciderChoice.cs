@@ -36,9 +36,10 @@ internal sealed class DeciderChoice(XaDatabase database) : IDeciderChoice
     public void FellBack(AtomicAction action)
     {
         if (action.AtManager.IsExtended && action.Enlisted.All is [XaBranch { IsReadOnly: false } only]
-            && only.Where == database && Interlocked.Exchange(ref _toldOfService, action.Client) == action.Client)
+            && only.Where == database
+            && (only.IsInStore || Interlocked.Exchange(ref _toldOfService, action.Client) == action.Client))
         {
-            return; // the usual call to a service, which was logged before
+            return; // the usual call to a service: this database decides others, or it was logged before
         }
 
         XaDatabase[] changed =
@@ -65,7 +66,7 @@ internal sealed class DeciderChoice(XaDatabase database) : IDeciderChoice
     private string? WhyNot(AtomicAction action, XaDatabase[] changed) =>
         changed.Length == 0 || changed.Any(one => one.IsTenant) ? null
         : action.AtManager.IsExtended || action.Enlisted.All.Any(one => one is not XaBranch)
-            ? "a service or another resource takes part, for which no database can decide."
+            ? "a service or another resource takes part, for which no database here can decide."
         : Array.Find(changed, one => !one.SharesDecisions) is { } apart
             ? $"{apart.Name} is set up to leave its decisions to the log, or to a database that it names."
         : !changed.Contains(database) && changed.Any(one => one.Choice.MayDecide)

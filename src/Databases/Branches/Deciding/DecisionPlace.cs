@@ -1,3 +1,5 @@
+using Ccr.Core.Protocol.Messages.Link;
+
 namespace Ccr.Resources.Xa;
 
 /// <summary>
@@ -8,11 +10,15 @@ namespace Ccr.Resources.Xa;
 /// <param name="IsShort">True for 8 bits: several databases may be meant.</param>
 internal sealed record DecisionPlace(Guid Action, ulong Decider, bool IsShort)
 {
+    /// <summary>Set if the caller's database decides, which only the caller can query (ADR 0051).</summary>
+    public CallName? Call { get; init; }
+
     /// <summary>
     /// True when a database may be meant that <see cref="DecisionTable.OpenAsync"/> gives this number.
     /// </summary>
-    public bool MayBe(ulong decider) =>
-        IsShort ? Decider == AssistedName.ShortOf(decider) : Decider == decider || Decider == OnePhaseAlias(decider);
+    public bool MayBe(ulong decider) => IsShort
+        ? Decider == AssistedName.ShortOf(decider)
+        : Call is null && (Decider == decider || Decider == OnePhaseAlias(decider));
 
     /// <summary>
     /// Stands for a one-phase PostgreSQL database in branch names. Earlier releases find no database with this number,

@@ -87,13 +87,7 @@ public readonly record struct AssistedName(ulong LogHash, byte Decider, uint Epo
     public AtomicActionId ActionAt(NodeName node) => new(AeTitle.Of(node), Suffix.OfCounter(Epoch, Counter));
 
     /// <summary>FNV-1a, 64 bits, of the log identity's 16 octets, its upper 16 bits folded into the lower 48.</summary>
-    public static ulong HashOf(LogIdentity log)
-    {
-        Span<byte> octets = stackalloc byte[LogIdentity.Octets];
-        log.Write(octets);
-        ulong hash = StableHash.Of64(octets);
-        return (hash >> 48) ^ (hash & Bits48);
-    }
+    public static ulong HashOf(LogIdentity log) => log.Hash;
 
     /// <summary>The first and the last GUID that actions of a log can have.</summary>
     public static (Guid First, Guid Last) RangeOf(LogIdentity log) => RangeOf(HashOf(log));

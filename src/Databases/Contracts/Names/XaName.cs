@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Ccr.Core.Protocol.Messages.Link;
 using Ccr.Protocol.Names;
 
 namespace Ccr.Resources.Xa;
@@ -26,6 +27,9 @@ public sealed record XaName(AtomicActionId Action, BranchId Branch, ManagerIdent
     /// <summary>Begins the last part of a standalone name, and has that form's version.</summary>
     private const string StandaloneHead = "s1";
 
+    /// <summary>The last part of the name of a service's branch that its caller decides, with the version.</summary>
+    private const string CallPart = "s2";
+
     private static PromisedTo? s_last; // a process promises to one manager nearly always
 
     /// <summary>
@@ -40,7 +44,15 @@ public sealed record XaName(AtomicActionId Action, BranchId Branch, ManagerIdent
     internal ulong? DeciderOrigin { get; init; }
 
     /// <summary>
-    /// The name for PREPARE TRANSACTION: "ccr1/OWNER/SUFFIX/NODE/INITIATOR/LOG/EPOCH/BRANCH[/DECIDER[/s1ORIGIN]]".
+    /// True if <see cref="DecidedBy"/> is the hash of the caller's log, and the database of that log decides (ADR
+    /// 0051). Releases that do not know this form leave the branch alone.
+    /// </summary>
+    internal bool NamesCaller { get; init; }
+
+    internal CallName? Call => NamesCaller ? new CallName(Action, DecidedBy, Manager) : null;
+
+    /// <summary>
+    /// The name for PREPARE TRANSACTION: "ccr1/OWNER/SUFFIX/NODE/INITIATOR/LOG/EPOCH/BRANCH[/DECIDER[/s1ORIGIN|/s2]]".
     /// </summary>
     /// <exception cref="XaNameException">The identifiers do not fit; the message says which.</exception>
     public string ToGid()
@@ -121,7 +133,10 @@ public sealed record XaName(AtomicActionId Action, BranchId Branch, ManagerIdent
         string initiator = Branch.Initiator.Equals(node) ? NameText.Same : NameText.Of(Branch.Initiator);
         string at = Action.Owner.Equals(node) ? NameText.Same : Manager.Node.Value;
         string decider = DecidedBy == 0 ? "" : $"/{NameText.Of(DecidedBy)}";
-        string origin = DecidedBy != 0 && DeciderOrigin is { } known ? $"/{StandaloneHead}{NameText.Of(known)}" : "";
+        string origin = DecidedBy == 0 ? ""
+            : NamesCaller ? $"/{CallPart}"
+            : DeciderOrigin is { } known ? $"/{StandaloneHead}{NameText.Of(known)}"
+            : "";
         return $"{head}{at}/{initiator}/{LogPart()}/{NameText.Of(Branch.Suffix)}{decider}{origin}";
     }
 
@@ -148,12 +163,13 @@ public sealed record XaName(AtomicActionId Action, BranchId Branch, ManagerIdent
 
         AeTitle? initiator = AeTitle.Of(node);
         ulong decider = 0, origin = 0;
+        bool namesCaller = parts is [_, _, _, _, _, _, _, _, CallPart];
         bool whole = (parts[3] == NameText.Same || NameText.TryReadTitle(parts[3], out initiator))
             & NameText.TryReadLog(parts[4], out LogIdentity log)
             & NameText.TryReadNumber(parts[5], uint.MaxValue, out ulong epoch)
             & NameText.TryReadSuffix(parts[6], out Suffix branch)
             & (parts.Length == 7 || NameText.TryReadNumber(parts[7], ulong.MaxValue, out decider))
-            & (parts.Length < 9 || (parts[8].StartsWith(StandaloneHead, StringComparison.Ordinal)
+            & (parts.Length < 9 || namesCaller || (parts[8].StartsWith(StandaloneHead, StringComparison.Ordinal)
                 && NameText.TryReadNumber(parts[8].AsSpan(StandaloneHead.Length), ulong.MaxValue, out origin)));
         if (whole)
         {
@@ -162,7 +178,8 @@ public sealed record XaName(AtomicActionId Action, BranchId Branch, ManagerIdent
                 new ManagerIdentity(node, log, (uint)epoch))
             {
                 DecidedBy = decider,
-                DeciderOrigin = parts.Length == 9 ? origin : null,
+                DeciderOrigin = parts.Length == 9 && !namesCaller ? origin : null,
+                NamesCaller = namesCaller,
             };
         }
 

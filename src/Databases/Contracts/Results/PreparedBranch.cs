@@ -1,3 +1,5 @@
+using Ccr.Databases.Contracts.Names;
+
 namespace Ccr.Resources.Xa;
 
 /// <summary>A prepared branch that a scan found, ours or anybody's.</summary>
@@ -29,7 +31,8 @@ public sealed record PreparedBranch(
 
     /// <summary>Where it may have been decided, if the manager's log knows nothing; null: nowhere.</summary>
     internal DecisionPlace? DecidedAt =>
-        Managed is { DecidedBy: not 0 } managed
+        Managed?.Call is { } call ? new DecisionPlace(CallKeys.KeyOf(call), 0, IsShort: false) { Call = call }
+        : Managed is { DecidedBy: not 0 } managed
             ? new DecisionPlace(DecisionTable.KeyOf(managed), managed.DecidedBy, IsShort: false)
         : Assisted is { Decider: not 0 } assisted
             ? new DecisionPlace(assisted.Key, assisted.Decider, IsShort: true)

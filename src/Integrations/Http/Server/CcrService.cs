@@ -145,6 +145,7 @@ public sealed partial class CcrService : IHostedService, IBranchResource, IAsync
     ValueTask<Refusal?> IBranchResource.BeginAsync(BranchContext branch, CancellationToken cancellation)
     {
         Volatile.Write(ref _activeAt, _time.GetTimestamp());
+        branch.HasOnlyEnlistedWork = true;
         branch.Tag = new BranchRequests(_answers) { Network = Router?.Network };
         return new((Refusal?)null);
     }

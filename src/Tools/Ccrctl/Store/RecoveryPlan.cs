@@ -86,6 +86,7 @@ internal static class RecoveryPlan
                 Commit, $"the log has a commit record for {string.Join(", ", record!.Branches.Select(one => one.To))}"),
             OutcomeKind.Held => (Wait, record!.Note),
             OutcomeKind.InDoubt => (Wait, $"in doubt: node {record!.Superior} decides"),
+            OutcomeKind.Caller => (Wait, $"in doubt: the database of the caller {action?.Owner} decides"),
             OutcomeKind.OnePhase => (Wait, "a one-phase database decides, which only the application can read"),
             OutcomeKind.LostStart =>
                 (RollBack, $"the store has lost this start of the slot, with any commit record{unless}"),

@@ -233,6 +233,8 @@ internal sealed class StoreOrphans(StoreRequest request, ReadOnlyDatabase? store
             OutcomeKind.LogCommit => "commit",
             OutcomeKind.Held => $"held: {record!.Note}",
             OutcomeKind.InDoubt => $"in doubt: node {record!.Superior} decides",
+            OutcomeKind.Caller => $"in doubt: the database of the caller {branch.Managed!.Action.Owner} decides; "
+                + $"the key in its ccr.decisions is {branch.DecidedAt!.Action}",
             OutcomeKind.OnePhase =>
                 $"not known: ccrctl cannot read its one-phase database; the key is {branch.DecidedAt!.Action:N}",
             OutcomeKind.NoLog => "not known: its log is not in this store",

@@ -28,6 +28,7 @@ internal sealed class SendingBranch
         session.Shared.NoteRoutines = Note;
 
         // A trigger can send too, so this does not depend on what the sidecar has seen.
+        (context as TransactionContext.Root)?.Action.AtManager.HasMessages = true;
         connection.AddFinalStatement(() => session.Shared.HasSnapshot
             ? SendFunctions.Bind(parts.Jobs!.Table, _action = $"{parts.Outbox!.Actions.Of(context)}")
             : null);

@@ -32,6 +32,8 @@ internal sealed class Node(Cluster cluster, string name, LaneOptions options)
     /// <summary>False for a node of 0.4.0.</summary>
     public bool ReportsVisible { get; set; } = true;
 
+    public bool DecidesCalls { get; set; } = true;
+
     public bool IsUp => _lane is not null;
 
     public Lane Lane => _lane ?? throw new InvalidOperationException($"{Name} is down");
@@ -330,6 +332,10 @@ internal sealed class Node(Cluster cluster, string name, LaneOptions options)
         _links.Add(mine, (peer, theirs));
         peer._links.Add(theirs, (this, mine));
         peer.Input(new LinkUp(theirs, Self, 1, false, Address) { ReportsVisible = ReportsVisible });
-        Input(new LinkUp(mine, peer.Self, 1, true, peer.Address) { ReportsVisible = peer.ReportsVisible });
+        Input(new LinkUp(mine, peer.Self, 1, true, peer.Address)
+        {
+            ReportsVisible = peer.ReportsVisible,
+            DecidesCalls = peer.DecidesCalls,
+        });
     }
 }

@@ -17,8 +17,8 @@ public sealed class ModuleParserTests
     }
 
     [Theory]
-    [InlineData("CCR-Session", "Session-message", 68)]
-    [InlineData("CCR-Link", "Link-message", 23)]
+    [InlineData("CCR-Session", "Session-message", 72)]
+    [InlineData("CCR-Link", "Link-message", 25)]
     [InlineData("CCR-Location", "Location-message", 8)]
     [InlineData("CCR-Files", "Files-message", 3)]
     [InlineData("CCR-Backup", "Backup-message", 13)]

@@ -104,7 +104,7 @@ public sealed class CommitStepTests(World world, ITestOutputHelper output) : Rep
     public async Task A_commit_is_visible_when_it_returns_and_the_service_has_forced_only_its_vote()
     {
         const int Commits = 10;
-        await StartBothAsync();
+        await StartBothAsync("--Ccr:DatabasesDecide=false");
         long before = await CounterAsync(_service, "forcedRecords");
         for (int row = 1; row <= Commits; row++)
         {
@@ -124,14 +124,14 @@ public sealed class CommitStepTests(World world, ITestOutputHelper output) : Rep
         return status.Counters.Single(counter => counter.Name == name).Value;
     }
 
-    private async Task StartBothAsync()
+    private async Task StartBothAsync(params string[] callerSettings)
     {
         _service = await StartServiceAsync(map: app =>
         {
             app.MapPost("/first", HandleAsync);
             app.MapPost("/second", HandleAsync);
         });
-        _caller = await StartCallerAsync(Address);
+        _caller = await StartCallerAsync(Address, callerSettings);
 
         Task HandleAsync(CcrRuntime ccr) =>
             ccr.RunAsync(async cancel => await (await ccr.OpenAsync("own", cancel)).ExecuteAsync(_statement));

@@ -1,3 +1,4 @@
+using Ccr.Core.Protocol.Messages.Link;
 using Ccr.Protocol.Ber;
 using static Ccr.Protocol.Messages.ComponentTags;
 
@@ -48,6 +49,8 @@ internal closed record LinkMessage : IBerMessage
         20 => OpenReply.Read(ref inner),
         21 => HealthRequest.Read(ref inner),
         22 => HealthReply.Read(ref inner),
+        23 => CallRequest.Read(ref inner),
+        24 => CallReply.Read(ref inner),
         _ => ChoiceDecoder.Unknown<LinkMessage>(ref inner),
     };
 
@@ -69,6 +72,8 @@ internal closed record LinkMessage : IBerMessage
                 return new VisibleData(association);
             case 4:
                 return ReplicaData.Read(association, ref content);
+            case 5:
+                return DeciderData.Read(association, ref content);
             default:
                 content.Fail(BerError.UnknownAlternative);
                 return null;

@@ -1,3 +1,4 @@
+using Ccr.Core.Protocol.Messages.Link;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
 using static Ccr.Protocol.Messages.ComponentTags;
@@ -30,6 +31,9 @@ internal sealed record LinkHello(
     /// <summary>It knows the messages that release 0.6.0 has added.</summary>
     public bool ReportsOpen { get; init; }
 
+    /// <summary>It knows <see cref="DeciderData"/> and <see cref="CallRequest"/>. False up to 0.7.0.</summary>
+    public bool DecidesCalls { get; init; }
+
     private protected override int Alternative => 0;
 
     private protected override void WriteFields(BerWriter writer)
@@ -46,6 +50,7 @@ internal sealed record LinkHello(
         writer.WriteFlag(C9, ReportsVisible);
         writer.WriteFlag(C10, ReportsWaits);
         writer.WriteFlag(C11, ReportsOpen);
+        writer.WriteFlag(C12, DecidesCalls);
     }
 
     internal static LinkHello Read(ref BerReader reader) => new(
@@ -59,6 +64,7 @@ internal sealed record LinkHello(
         ReportsVisible = reader.ReadFlag(C9),
         ReportsWaits = reader.ReadFlag(C10),
         ReportsOpen = reader.ReadFlag(C11),
+        DecidesCalls = reader.ReadFlag(C12),
     };
 }
 
@@ -85,6 +91,9 @@ internal sealed record LinkWelcome(
     /// <summary>It knows the messages that release 0.6.0 has added.</summary>
     public bool ReportsOpen { get; init; }
 
+    /// <summary>It knows <see cref="DeciderData"/> and <see cref="CallRequest"/>. False up to 0.7.0.</summary>
+    public bool DecidesCalls { get; init; }
+
     private protected override int Alternative => 1;
 
     private protected override void WriteFields(BerWriter writer)
@@ -100,6 +109,7 @@ internal sealed record LinkWelcome(
         writer.WriteFlag(C8, ReportsVisible);
         writer.WriteFlag(C9, ReportsWaits);
         writer.WriteFlag(C10, ReportsOpen);
+        writer.WriteFlag(C11, DecidesCalls);
     }
 
     internal static LinkWelcome Read(ref BerReader reader) => new(
@@ -112,6 +122,7 @@ internal sealed record LinkWelcome(
         ReportsVisible = reader.ReadFlag(C8),
         ReportsWaits = reader.ReadFlag(C9),
         ReportsOpen = reader.ReadFlag(C10),
+        DecidesCalls = reader.ReadFlag(C11),
     };
 }
 

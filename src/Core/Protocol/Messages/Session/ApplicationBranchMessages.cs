@@ -113,6 +113,9 @@ internal sealed record Prepared(AtomicActionId Action, BranchId? Branch, IReadOn
     public IReadOnlyList<ApplicationBranch> Branches { get; init => field = ValueList.Of(value); }
         = ValueList.Of(Branches);
 
+    /// <summary>The only branch's name leads recovery to the database of <see cref="Prepare.Caller"/>.</summary>
+    public bool NamesCaller { get; init; }
+
     private protected override int Alternative => 45;
 
     private protected override void WriteFields(BerWriter writer)
@@ -120,10 +123,14 @@ internal sealed record Prepared(AtomicActionId Action, BranchId? Branch, IReadOn
         writer.WriteAction(C0, Action);
         writer.WriteOptionalBranch(C1, Branch);
         writer.WriteList(C2, Branches);
+        writer.WriteFlag(C3, NamesCaller);
     }
 
     internal static Prepared Read(ref BerReader reader) => new(
-        reader.ReadAction(C0), reader.ReadOptionalBranch(C1), reader.ReadList(C2, ApplicationBranch.Read));
+        reader.ReadAction(C0), reader.ReadOptionalBranch(C1), reader.ReadList(C2, ApplicationBranch.Read))
+    {
+        NamesCaller = reader.ReadFlag(C3),
+    };
 }
 
 /// <summary>One branch whose work a session does itself, at a database of this node.</summary>

@@ -29,10 +29,22 @@ internal sealed record Begun(string Server, AtomicActionId Action, BranchId Bran
 internal sealed record Prepare(string Server, AtomicActionId Action, BranchId Branch)
     : BranchMessage(Server, Action, Branch)
 {
+    /// <summary>The root, if it has offered its database as the decider of this Server's only branch.</summary>
+    public ManagerIdentity? Caller { get; init; }
+
     private protected override int Alternative => 19;
 
+    private protected override void WriteFields(BerWriter writer)
+    {
+        base.WriteFields(writer);
+        writer.WriteOptionalIdentity(C3, Caller);
+    }
+
     internal static Prepare Read(ref BerReader reader) => new(
-        reader.ReadServerName(C0), reader.ReadAction(C1), reader.ReadBranch(C2));
+        reader.ReadServerName(C0), reader.ReadAction(C1), reader.ReadBranch(C2))
+    {
+        Caller = reader.ReadOptionalIdentity(C3),
+    };
 }
 
 /// <summary>Server to manager: it can, whatever happens.</summary>

@@ -1,3 +1,4 @@
+using Ccr.Core.Protocol.Messages.Session;
 using Ccr.Protocol.Ber;
 
 namespace Ccr.Protocol.Messages;
@@ -99,6 +100,10 @@ public closed record SessionMessage : IBerMessage
         65 => Rollbacks.Read(ref inner),
         66 => RollBackOpen.Read(ref inner),
         67 => DeclareGone.Read(ref inner),
+        68 => OfferDecision.Read(ref inner),
+        69 => OfferAnswered.Read(ref inner),
+        70 => AskReplicas.Read(ref inner),
+        71 => ReplicaAnswered.Read(ref inner),
         _ => ChoiceDecoder.Unknown<SessionMessage>(ref inner),
     };
 }

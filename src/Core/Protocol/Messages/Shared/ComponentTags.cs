@@ -15,4 +15,5 @@ internal static class ComponentTags
     internal const int C9 = 0x89;
     internal const int C10 = 0x8A;
     internal const int C11 = 0x8B;
+    internal const int C12 = 0x8C;
 }

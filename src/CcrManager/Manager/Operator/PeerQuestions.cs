@@ -1,19 +1,18 @@
-using Ccr.Protocol.Messages;
-
 namespace Ccr.CcrManager.Operator;
 
 /// <summary>
-/// The questions about open transactions on one session or link. While an answer is overdue, no further question is
-/// sent. So a process that hangs delays only one list, and its connection's buffer does not fill.
+/// The questions of one kind on one session or link. While an answer is overdue, no further question is sent. So a
+/// process that hangs delays only one question, and its connection's buffer does not fill.
 /// </summary>
-internal sealed class ViewQuestions
+internal sealed class PeerQuestions<TAnswer>
+    where TAnswer : class
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<long, Question> _open = [];
     private long _lastReference;
 
     /// <summary>Returns null if there is no answer in time.</summary>
-    public async Task<OpenView?> AskAsync(Action<long> send, TimeSpan timeout, TimeProvider time)
+    public async Task<TAnswer?> AskAsync(Action<long> send, TimeSpan timeout, TimeProvider time)
     {
         Question question = new();
         long reference;
@@ -39,16 +38,16 @@ internal sealed class ViewQuestions
         }
     }
 
-    public void Take(long reference, OpenView view)
+    public void Take(long reference, TAnswer answer)
     {
         lock (_lock)
         {
             _open.Remove(reference, out Question? question);
-            question?.SetResult(view);
+            question?.SetResult(answer);
         }
     }
 
-    private sealed class Question() : TaskCompletionSource<OpenView>(TaskCreationOptions.RunContinuationsAsynchronously)
+    private sealed class Question() : TaskCompletionSource<TAnswer>(TaskCreationOptions.RunContinuationsAsynchronously)
     {
         public bool IsOverdue { get; set; }
     }

@@ -1,0 +1,77 @@
+using Ccr.Client;
+using Ccr.Core.Protocol.Messages.Link;
+using Ccr.Databases.Contracts.Names;
+using Ccr.Databases.LogStore;
+using Ccr.Protocol.Names;
+using Ccr.Resources.Databases;
+
+namespace Ccr.Databases.Recovery;
+
+/// <summary>
+/// Answers another application's questions about calls, from the database of this replica's log store (ADR 0051). It
+/// answers only for logs that this store has had, so a clone answers nothing about its original's later calls.
+/// </summary>
+internal sealed class CallAnswers(StoreLineage? store, TimeProvider time)
+{
+    /// <summary>A longer list would not fit into a frame.</summary>
+    private const int PreparedMax = 2_000;
+
+    private static readonly CallAnswer NotHere =
+        CallAnswer.Unknown("Its log store does not have the call's log, or is an old copy.");
+
+    public async Task<CallAnswer> AnswerAsync(NodeName peer, CallQuestion question)
+    {
+        if (store is null)
+        {
+            return NotHere;
+        }
+
+        try
+        {
+            using Deadline deadline = new(DatabaseLimits.Patience, time);
+            return question switch
+            {
+                (CallTopic.Decision, { } call) when SlotNames.AreOfOneApplication(peer, call.Service.Node) =>
+                    await DecisionAsync(store, call, deadline.Token).ConfigureAwait(false),
+                (CallTopic.End, { } call) when SlotNames.AreOfOneApplication(peer, call.Action.Owner.Node) =>
+                    await EndAsync(store, call, deadline.Token).ConfigureAwait(false),
+                (CallTopic.Prepared, _) => await PreparedAsync(store, peer, deadline.Token).ConfigureAwait(false),
+                _ => CallAnswer.Unknown($"{peer} has no part in that call."),
+            };
+        }
+        catch (Exception e)
+        {
+            return CallAnswer.Unknown($"{store.Database.Name}: {store.Database.Explain(e)}");
+        }
+    }
+
+    /// <summary>The answer leaves only when the standbys have the decision, or the abort marker.</summary>
+    private static async Task<CallAnswer> DecisionAsync(StoreLineage store, CallName call, CancellationToken cancel) =>
+        call.Action.Suffix.TryGetCounter(out uint epoch, out _)
+        && await store.HasHadAsync(call.Action.Owner.Node, call.CallerLog, epoch, cancel).ConfigureAwait(false)
+            ? CallAnswer.Of(
+                await store.Database.Decisions!.CommitsAsync(CallKeys.KeyOf(call), cancel).ConfigureAwait(false))
+            : NotHere;
+
+    private static async Task<CallAnswer> EndAsync(StoreLineage store, CallName call, CancellationToken cancel) =>
+        await store.HasHadAsync(call.Service.Node, call.Service.Log.Hash, call.Service.Epoch, cancel)
+            .ConfigureAwait(false)
+            ? CallAnswer.Of(!(await ScanAsync(store, cancel).ConfigureAwait(false)).Contains(call))
+            : NotHere;
+
+    /// <summary>A scan counts only when the standbys have caught up with it.</summary>
+    private static async Task<IEnumerable<CallName>> ScanAsync(StoreLineage store, CancellationToken cancel) =>
+        (await store.Database.ScanDurablyAsync(cancel).ConfigureAwait(false))
+        .Select(branch => branch.Managed?.Call).OfType<CallName>();
+
+    private static async Task<CallAnswer> PreparedAsync(StoreLineage store, NodeName caller, CancellationToken cancel)
+    {
+        ManagerIdentity[] logs = [.. store.Logs];
+        ProofKey[] prepared = [.. (await ScanAsync(store, cancel).ConfigureAwait(false))
+            .Where(call => SlotNames.AreOfOneApplication(call.Action.Owner.Node, caller))
+            .Select(call => new ProofKey(CallKeys.KeyOf(call)))];
+        return prepared.Length > PreparedMax
+            ? CallAnswer.Unknown($"More than {PreparedMax} calls are prepared.")
+            : new CallAnswer(CallResult.Yes, "", logs, prepared);
+    }
+}
