@@ -115,7 +115,7 @@ internal sealed partial class Detection(SeededTree tree, int seeds, int limitSec
         Detector.Proofs => Tests("Runtime", "One_sale_without_the_standby|hold_each_others_proofs"),
         Detector.Judge => Tests("Sidecar", "Ccr.Sidecar.Tests.Services.JudgeTests"),
         Detector.Sessions => Tests("Sidecar", "Seeded|Differential|AdvisoryLock"),
-        Detector.Core => Tests("Core", "Ccr.AtomicActions.Tests."),
+        Detector.Core => Tests("Core", "Ccr.AtomicActions.Tests.|Ccr.Core.Tests.AtomicActions."),
         Detector.Files => Tests("Storage", "Ccr.Resources.Files.Tests."),
         _ => Tests("Storage", ".Damage."),
     };

@@ -13,6 +13,7 @@ public sealed class ServiceTests
         "orderly stop", "forwarded requests", "retried requests", "hedged requests", "rate limit",
         "handler with RunAsync", "handler without RunAsync", "log event 1109 BranchesRecovered",
         "empty retry budget", "switch of the balancer", "charge", "refund", "local handler",
+        "statements for branches that a caller decides",
         .. Enum.GetValues<ServiceScenario>().Select(scenario => $"scenario {scenario}"),
         .. Enum.GetValues<Handling>().Select(handling => $"handler {handling}"),
         .. Enum.GetValues<HttpFault>().Except([HttpFault.None]).Select(fault => $"HTTP fault {fault}"),

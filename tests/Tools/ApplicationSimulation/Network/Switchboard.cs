@@ -66,6 +66,10 @@ internal sealed class Switchboard(Scheduler scheduler, Random random)
     public void Partition(SimulatedProcess one, SimulatedProcess other, long forUs) =>
         _partedUntilUs[(one, other)] = _partedUntilUs[(other, one)] = ArrivalUs(one, other) + forUs;
 
+    /// <summary>Breaks all connections of a process.</summary>
+    public void Reset(SimulatedProcess process) =>
+        _open.FindAll(one => one.Process == process && !one.IsClosed).ForEach(one => one.Reset());
+
     public long ArrivalUs(SimulatedProcess from, SimulatedProcess to) =>
         Math.Max(scheduler.NowUs, _partedUntilUs.GetValueOrDefault((from, to))) + random.Next(100, 2_000);
 

@@ -31,6 +31,12 @@ internal enum ServiceScenario
     /// <summary>Each application has one database, whose standby may leave and be promoted.</summary>
     LeavingStandbys,
 
+    /// <summary>Only for a pair: the standbys are up to 300 ms behind, and are promoted during commits.</summary>
+    LaggingStandbys,
+
+    /// <summary>Only for a pair: the faults are those of a <see cref="CallTrap"/>.</summary>
+    Trapped,
+
     /// <summary>A script: an overload rolls a transaction back while one of its calls begins.</summary>
     AbandonedBegin,
 
@@ -75,6 +81,22 @@ internal sealed class ServicePlan
     /// <summary>The script of background tasks has seeds of its own, so that the others keep their turns.</summary>
     private const int BackgroundSeeds = 512, FirstBackgroundSeed = 93;
 
+    /// <summary>The seeds 7, 15, 23 and so on have two applications, with one PostgreSQL database each.</summary>
+    private const int PairSeeds = 8, FirstPairSeed = 7;
+
+    /// <summary>These take turns in the seeds of pairs.</summary>
+    private static readonly (ServiceScenario, CallTrap)[] s_ofPairs =
+    [
+        .. Enum.GetValues<CallTrap>()[1..].Select(trap => (ServiceScenario.Trapped, trap)),
+        .. new[]
+        {
+            ServiceScenario.LaggingStandbys, ServiceScenario.LeavingStandbys, ServiceScenario.Mixed,
+            ServiceScenario.Links, ServiceScenario.Blackout, ServiceScenario.Gateway, ServiceScenario.Rolling,
+            ServiceScenario.Repeats, ServiceScenario.Mixed,
+        }.Select(scenario => (scenario, CallTrap.None)),
+        (ServiceScenario.Trapped, CallTrap.Crossing),
+    ];
+
     public ServicePlan(int seed, Random random)
     {
         ServiceScenario[] all = Enum.GetValues<ServiceScenario>();
@@ -86,11 +108,14 @@ internal sealed class ServicePlan
             : seed % StandbySeeds == FirstStandbySeed ? ServiceScenario.LeavingStandbys
             : random.Pick(
                 [.. all[..(int)ServiceScenario.LeavingStandbys], ServiceScenario.Mixed, ServiceScenario.Gateway]);
-        bool hasStandbys = Scenario == ServiceScenario.LeavingStandbys;
-        IsDiamond = random.Chance(hasStandbys ? 0.2 : 0.5) || IsRace;
-        (HasReaders, AwaitsSlots) = (random.Chance(0.25) && !HasWaits && !IsRace, random.Chance(0.4));
+        IsPair = seed % PairSeeds == FirstPairSeed;
+        (Scenario, Trap) = IsPair ? s_ofPairs[seed / PairSeeds % s_ofPairs.Length] : (Scenario, CallTrap.None);
+        bool hasStandbys = Scenario is ServiceScenario.LeavingStandbys or ServiceScenario.LaggingStandbys;
+        IsDiamond = (random.Chance(hasStandbys ? 0.2 : 0.5) || IsRace) && !IsPair;
+        (HasReaders, AwaitsSlots) = (random.Chance(0.25) && !HasWaits && !IsRace && !IsPair, random.Chance(0.4));
         Applications = IsDiamond
             ? [Draw("shop", "billing", "depot"), Draw("billing", "bank"), Draw("depot", "bank"), Draw("bank")]
+            : IsPair ? [Draw("shop", "bank"), Draw("bank")]
             : [Draw("shop", "billing"), Draw("billing", "bank"), Draw("bank")];
         Resilience = HasWaits || IsRace ? Resilience.None : random.Pick(Enum.GetValues<Resilience>());
         (RemovesMarks, ReusesPorts, HandlesErrors) = (random.Chance(0.2), random.Chance(0.3), random.Chance(0.3));
@@ -121,6 +146,14 @@ internal sealed class ServicePlan
                 return new ApplicationPlan(name, [new($"{name}_db", true)], null, random.Pick([1, 1, 1, 2]), calls);
             }
 
+            if (IsPair)
+            {
+                int least = Trap is CallTrap.LostDecision or CallTrap.PausedService ? 2 : 1;
+                bool sends = Trap is CallTrap.None or CallTrap.Crossing && random.Chance(0.3);
+                return new ApplicationPlan(
+                    name, [new($"{name}_db", true)], sends ? $"{name}_db" : null, random.Next(least, 3), calls);
+            }
+
             List<DatabasePlan> databases = [.. Enumerable.Range(1, random.Chance(HasReaders ? 0.7 : 0.15) ? 2 : 1)
                 .Select(number => new DatabasePlan($"{name}_db{number}", random.Chance(0.6) || HasWaits))];
             string? outbox = random.Chance(0.25) && !HasWaits ? random.Pick(databases).Name : null;
@@ -142,6 +175,11 @@ internal sealed class ServicePlan
     public bool IsRace => Scenario >= ServiceScenario.AbandonedBegin && !HasWaits;
 
     public bool IsDiamond { get; }
+
+    /// <summary>True with one caller and one service. The caller's database decides most of their calls.</summary>
+    public bool IsPair { get; }
+
+    public CallTrap Trap { get; }
 
     /// <summary>The first application is no service.</summary>
     public List<ApplicationPlan> Applications { get; }
@@ -179,7 +217,8 @@ internal sealed class ServicePlan
     public double MessageFaults { get; }
 
     public override string ToString() =>
-        $"{Scenario}: {(IsDiamond ? "diamond" : "chain")}; resilience {Resilience}"
+        $"{Scenario}: {(IsDiamond ? "diamond" : IsPair ? "pair" : "chain")}; resilience {Resilience}"
+        + (Trap == CallTrap.None ? "" : $"; trap {Trap}")
         + (Overloading is { } how ? $"; the service {how}" : "")
         + (RequestFaults > 0 && HttpFaults is [var fault] ? $"; only {fault}" : "")
         + (!IsHarmless && !IsRace && Handlings is [var handling] ? $"; handlers {handling}" : "")

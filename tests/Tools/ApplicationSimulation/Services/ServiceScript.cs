@@ -28,6 +28,8 @@ internal sealed class ServiceScript(Deployment world, ServicePlan plan)
         ServiceScenario.Rolling => Task.WhenAll(plan.Applications.Select(ReplaceAsync)),
         ServiceScenario.BlueGreen => SwitchAsync(),
         ServiceScenario.Repeats => PauseAsync(2 * Second),
+        ServiceScenario.Trapped => world.CallTraps!.RunAsync(),
+        ServiceScenario.LaggingStandbys => PauseAsync(25 * Second),
         _ => plan.IsRace ? AwaitCallersAsync() : PauseAsync(4 * Second),
     };
 

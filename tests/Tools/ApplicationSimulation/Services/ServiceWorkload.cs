@@ -25,9 +25,15 @@ internal sealed class ServiceWorkload(Deployment world, Replica replica, CcrRunt
             return;
         }
 
+        if (replica.IsStaging)
+        {
+            await CallAsync(isPlain: true); // this links it to the service
+            return;
+        }
+
         double rate = (Application == world.Plan.Applications[0] ? 0.5 : 0.06) / Application.Replicas;
-        rate *= world.Leaving is null ? 1 : 0.4; // its faults last much longer
-        bool isPlain = _overload is not null || world.Leaving is not null;
+        rate *= world.Leaving is null && world.CallTraps is null ? 1 : 0.4; // their faults last much longer
+        bool isPlain = _overload is not null || world.Plan.Replication is not null || world.CallTraps is not null;
         List<Task> calls = [];
         for (; world.TakesCalls && !replica.IsStopping; await Deployment.PauseAsync(Random.Seconds(0, 0.3)))
         {
@@ -53,7 +59,7 @@ internal sealed class ServiceWorkload(Deployment world, Replica replica, CcrRunt
     public async Task<bool> CallAsync(bool isPlain)
     {
         Call call = world.Ledger.Begin([]);
-        (call.IsPlain, call.MayBeLost) = (isPlain, world.Leaving is not null);
+        (call.IsPlain, call.MayBeLost) = (isPlain, world.Plan.Replication is not null);
         await new Workload(world, replica, ccr).RunAsync(call, async (attempt, cancel) =>
         {
             await WorkAsync(attempt, cancel);
@@ -77,7 +83,7 @@ internal sealed class ServiceWorkload(Deployment world, Replica replica, CcrRunt
         bool callsFirst = Random.Chance(0.3);
         await (callsFirst ? CallServicesAsync(attempt, cancel) : UseDatabasesAsync(attempt, cancel));
         await (callsFirst ? UseDatabasesAsync(attempt, cancel) : CallServicesAsync(attempt, cancel));
-        if (Random.Chance(0.2) && world.Leaving is null)
+        if (Random.Chance(world.CallTraps is null ? 0.2 : 0.6) && world.Plan.Replication is null)
         {
             ccr.AfterCommit(() =>
             {
@@ -94,7 +100,7 @@ internal sealed class ServiceWorkload(Deployment world, Replica replica, CcrRunt
         bool contends = !attempt.Call.IsPlain && Random.Chance(0.1);
         foreach (DatabasePlan database in Application.Databases)
         {
-            if (Random.Chance(0.2))
+            if (Random.Chance(0.2) || replica.IsStaging)
             {
                 await ExecuteAsync(database, "SELECT balance FROM accounts", cancel);
                 continue;

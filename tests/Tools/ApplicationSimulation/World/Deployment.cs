@@ -33,6 +33,7 @@ internal sealed class Deployment : IServerClock
             ReusesPorts = Plan.Services is { ReusesPorts: true },
             Sending = new ConnectionFaults(this).AtMessage,
         };
+        CallTraps = Plan.Services is { Trap: not CallTrap.None } ? new CallTraps(this) : null;
         Balancer = hasServices ? new Balancer(this) : null;
     }
 
@@ -53,6 +54,8 @@ internal sealed class Deployment : IServerClock
     public AsynchronousFailovers? Failovers { get; }
 
     public LeavingStandbys? Leaving { get; }
+
+    public CallTraps? CallTraps { get; }
 
     /// <summary>In the order of the plan's databases. A clone comes last.</summary>
     public List<Server> Servers { get; }
@@ -158,6 +161,11 @@ internal sealed class Deployment : IServerClock
             && request.Text.Contains("shop-r0", StringComparison.Ordinal))
         {
             Transcript.Count("statements for standalone branches");
+        }
+
+        if (request.Text.Contains("/s2'", StringComparison.Ordinal))
+        {
+            Transcript.Count("statements for branches that a caller decides");
         }
     }
 

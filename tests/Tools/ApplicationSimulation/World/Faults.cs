@@ -55,6 +55,12 @@ internal sealed class Faults(Deployment world)
             return execute;
         }
 
+        if (world.CallTraps?.AtStatement(replica, link, request, execute) is { } aimed)
+        {
+            world.Transcript.Event(replica.Name, $"trap {world.Plan.Services!.Trap}");
+            return aimed;
+        }
+
         if (_traps.AtStatement(replica, link, request, execute) is { } trapped)
         {
             world.Transcript.Count($"trap {world.Plan.Trap}");

@@ -43,7 +43,8 @@ internal static partial class OutcomeCheck
     {
         PreparedBranch branch = StoreBranches.Named(name);
         SlotRecords? slot = servers.Select(server => SlotOf(server, branch)).FirstOrDefault(one => one is not null);
-        return BranchOutcome.Of(branch.Managed!.Action, [branch], slot, DecisionsIn(servers)).Kind;
+        OutcomeKind kind = BranchOutcome.Of(branch.Managed!.Action, [branch], slot, DecisionsIn(servers)).Kind;
+        return kind == OutcomeKind.Caller ? OutcomeKind.NoCommit : kind; // this check has read the caller's database
     }
 
     private static void Compare(Deployment world, Link link, string name, bool commits)

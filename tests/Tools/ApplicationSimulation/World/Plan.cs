@@ -63,8 +63,13 @@ internal sealed class Plan
         (Services, Applications, HasReaders) = (services, services.Applications, services.HasReaders);
         Databases = [.. Applications.SelectMany(one => one.Databases)];
         (StatementFaults, Faults) = (services.StatementFaults, DrawFaults(random));
-        Scenario = StatementFaults > 0 && random.Chance(0.2) ? Scenario.Failover : Scenario.Ordinary;
-        Replication = services.Scenario == ServiceScenario.LeavingStandbys ? World.Replication.Leaving : null;
+        bool failsOver = StatementFaults > 0 && random.Chance(services.IsPair ? 0.5 : 0.2);
+        Scenario = failsOver ? Scenario.Failover : Scenario.Ordinary;
+        Replication = services.Scenario == ServiceScenario.LeavingStandbys ? World.Replication.Leaving
+            : services.Scenario == ServiceScenario.LaggingStandbys ? World.Replication.Lagging
+            : null;
+        HasAgingDecisions = Replication == World.Replication.Lagging;
+        AwaitsCleanup = services is { IsPair: true, Scenario: ServiceScenario.Links or ServiceScenario.Blackout };
     }
 
     private Plan(Random random, Promotion promotion)

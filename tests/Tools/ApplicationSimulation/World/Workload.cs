@@ -35,7 +35,8 @@ internal sealed class Workload(Deployment world, Replica replica, CcrRuntime ccr
     /// <summary>Runs the work in RunAsync, and records its attempts and what the caller is told.</summary>
     public async Task RunAsync(Call call, Func<Attempt, CancellationToken, Task> work)
     {
-        using CancellationTokenSource late = new(CallTimeout, TimeProvider.System);
+        // A caller that sleeps through a trap has to go on with its commit.
+        using CancellationTokenSource late = new(CallTimeout * (world.CallTraps is null ? 1 : 3), TimeProvider.System);
         string why = "";
         try
         {
