@@ -138,7 +138,11 @@ internal sealed class CommitCallbacks(CcrClient client, AtomicActionId action)
             unfinished.Add(areDriversFinished);
         }
 
-        unfinished.AddRange(HasServiceEnded is null ? [] : [HasServiceEnded]);
+        if (HasServiceEnded is not null)
+        {
+            unfinished.Add(HasServiceEnded);
+        }
+
         Task running = Detached(() => RunWhenFinishedAsync(unfinished));
         if (unfinished.Count == 0)
         {

@@ -26,7 +26,11 @@ public sealed class OfferedDecisionTests
         Service.Vote = Vote;
         _cluster.Drop = (_, message) =>
         {
-            _questions.AddRange(message is CallRequest request ? [request.Question] : []);
+            if (message is CallRequest request)
+            {
+                _questions.Add(request.Question);
+            }
+
             return message is CallRequest;
         };
     }
