@@ -114,6 +114,7 @@ internal sealed class DatabaseHealth(DatabaseSet databases, WorkerParts parts, b
                 one => one.Aged.IsOwn || one.Replica is not null,
                 one => (one.Aged.Branch.NativeName, one.Aged.AgeMs, one.Replica is { } replica
                     ? $"It belongs to {replica}, whose replica is alive."
+                        + (one.Aged.Branch.Managed?.Call is { } call ? $" It waits for {call.Action.Owner}." : "")
                     : Why(one.Aged.Branch, one.Aged.IsOwn))));
     }
 

@@ -14,7 +14,7 @@
 static bool is_removed(long folder, char *link)
 {
     char path[48];
-    struct stat file;
+    struct stat file = {0};
     numbered_path(path, sizeof path, "/proc/self/fd/", (uint64_t)folder, "");
     zero_octets(link, PATH_BYTES);
     RAW(SYS_readlink, path, link, PATH_BYTES - 1);

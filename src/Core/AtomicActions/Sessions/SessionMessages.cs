@@ -102,7 +102,7 @@ internal sealed class SessionMessages(Lane lane)
         else if (!lane.Forgotten.TryResolve(session, order))
         {
             lane.Refuse(session, order.Reference, RefusalCode.UnknownAction, candidates.Length == 0
-                ? $"{order.Action} is not live here."
+                ? $"{order.Action} is not live here. If 'ccrctl orphans' lists a branch of it, use resolve-orphan."
                 : $"{order.Action} has {candidates.Length} branches here: name one.");
         }
     }

@@ -86,7 +86,7 @@ internal sealed class OrphanHandler(DatabaseSet databases, WorkerParts parts, Ma
             (Fate.InDoubt, bool commits) when verdict.Subordinate is not null =>
                 await ResolveActionAsync(claim!.Branch, verdict, commits, order.Operator, cancel).ConfigureAwait(false),
             (Fate.InDoubt, _) or (Fate.Undecided, null) =>
-                throw Refused(RefusalCode.WrongState, $"{claim!.Branch} is {verdict.Text}."),
+                throw Refused(RefusalCode.WrongState, $"{claim!.Branch} is {Printable.Clause(verdict.Text)}."),
             (Fate.Undecided, bool commits) =>
                 await OverrideAsync(server, found, claim!, verdict.Fate, commits, order.Operator, cancel)
                     .ConfigureAwait(false),

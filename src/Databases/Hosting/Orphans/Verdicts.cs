@@ -109,7 +109,7 @@ internal sealed class Verdicts(WorkerParts parts, ManagerQueries questions, Deci
         {
             true => new Verdict(Fate.Commit, "commit"),
             false => logged,
-            null => new Verdict(Fate.Undecided, $"not known: {whyNot}"),
+            null => new Verdict(Fate.Undecided, $"{(place.Call is null ? "not known" : "in doubt")}: {whyNot}"),
         };
     }
 

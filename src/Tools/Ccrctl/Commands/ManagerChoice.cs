@@ -67,7 +67,8 @@ internal sealed class ManagerChoice : IAsyncDisposable
         return Slots.Count > 0 ? action : throw new CommandFailedException(
             Math.Max(ExitCodes.Refused, StoredSlot.ExitCodeOf(all)),
             string.Join(' ', [
-                $"No log in the store has a record of {action}. For a transaction of a node, pass --data DIR.",
+                $"No log in the store has a record of {action}. If a database decides it, see 'ccrctl orphans'.",
+                "For a transaction of a node, pass --data DIR.",
                 .. StoredSlot.NotesOf(all),
             ]));
     }

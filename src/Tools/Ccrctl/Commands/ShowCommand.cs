@@ -32,7 +32,8 @@ internal static class ShowCommand
             {
                 throw new CommandFailedException(
                     ExitCodes.Refused,
-                    $"Node {manager.Node} has no record of {action}: it took no part, or has forgotten it.");
+                    $"Node {manager.Node} has no record of {action}: it took no part, has forgotten it, or a "
+                    + "database decides it. See 'ccrctl orphans'.");
             }
 
             OpenDetails details = await OpenDetails.OfAsync(manager.Local, found, cancellation);

@@ -35,8 +35,8 @@ internal static class StoreLogs
                 string.Join(", ", one.Branches.Select(branch => branch.To)), one.Note,
             }),
             code != ExitCodes.Done ? "Not all logs could be read."
-            : onlyHeld ? "Nothing is held."
-            : "No log has an unfinished transaction.");
+            : onlyHeld ? "Nothing is held in a log. 'ccrctl orphans' also lists the branches that a database decides."
+            : "No log has an unfinished transaction. 'ccrctl orphans' also lists those that a database decides.");
         StoredSlot.NotesOf(slots).ToList().ForEach(request.Terminal.Remark);
         if (all.Count(one => one.IsKeptOutcome) is > 0 and int kept)
         {
