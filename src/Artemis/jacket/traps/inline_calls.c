@@ -58,7 +58,7 @@ static unsigned scan(const struct dl_phdr_info *object)
     return effects;
 }
 
-/* The group's processes share their results. An entry is a hash of the file's identity, with the result in three bits. */
+/* The group's processes share their results. An entry is a hash of the file's identity, and three result bits. */
 static unsigned effects_of(const struct dl_phdr_info *object)
 {
     const uint64_t multiplier = 0x9e3779b97f4a7c15;
