@@ -1,7 +1,9 @@
 using System.Transactions;
 using Ccr.CcrManager;
 using Ccr.Client;
+using Ccr.Core.Protocol.Messages.Link;
 using Ccr.Protocol.Messages;
+using Ccr.Protocol.Names;
 using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
 using Microsoft.Extensions.Hosting;
@@ -213,6 +215,9 @@ public sealed class DefaultDeciderTests(Servers servers, ITestOutputHelper outpu
 
             databases.Take(message, answer);
         }
+
+        public Task<CallAnswer> AnswerAsync(NodeName peer, CallQuestion question) =>
+            Task.FromResult(CallAnswer.Unknown("It has no databases."));
 
         public void ClientLeft() => databases.ClientLeft();
 

@@ -46,11 +46,11 @@ internal sealed record ProcessCrash(int Code, CrashResponse Response = CrashResp
             : [];
         int times = crashed.Count(id) + 1;
         folder.CrashedProcesses = $"{checkpoint}:{string.Join(',', crashed.Append(id))}";
-        CrashResponse response = (times - (isKill ? KillsMax : 1), process.Role) switch
+        CrashResponse response = (process.Role, times - (isKill ? KillsMax : 1)) switch
         {
-            (<= 0, _) => CrashResponse.GoBack,
-            (1, not ProcessRole.Helper) => CrashResponse.DropInput,
-            (_, ProcessRole.Listener) => CrashResponse.CountAsProgram,
+            (_, <= 0) => CrashResponse.GoBack,
+            (not ProcessRole.Helper, 1) => CrashResponse.DropInput,
+            (ProcessRole.Listener, _) => CrashResponse.CountAsProgram,
             _ => CrashResponse.LeaveToParent,
         };
         return new(code, response, times);

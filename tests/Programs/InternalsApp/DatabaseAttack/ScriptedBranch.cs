@@ -1,4 +1,5 @@
 using Ccr.Client;
+using Ccr.Core.Protocol.Messages.Link;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
 using DoneEnd = Ccr.Client.BranchEnd;
@@ -12,6 +13,8 @@ namespace Ccr.InternalsApp.DatabaseAttack;
 /// <param name="count">How many branches the action has.</param>
 internal sealed class ScriptedBranch(XaBranch inner, Script script, int place, int count) : IDecidingBranch
 {
+    public CallName? Call { get; set; }
+
     public string Database => inner.Database;
 
     internal XaBranch Inner => inner;

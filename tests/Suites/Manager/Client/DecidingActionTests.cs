@@ -1,3 +1,4 @@
+using Ccr.Core.Protocol.Messages.Link;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 
@@ -180,6 +181,8 @@ public sealed class DecidingActionTests : IAsyncLifetime
     private sealed class Party(string database, BranchId id) : IDecidingBranch
     {
         public List<string> Calls { get; } = [];
+
+        public CallName? Call { get; set; }
 
         public ApplicationVote Vote { get; set; } = ApplicationVote.Ready("pid=1;xid=2");
 

@@ -49,7 +49,7 @@ public sealed class ChangeCheckpointTests : IAsyncLifetime
         });
         await ChangeAsync(() => File.WriteAllTextAsync(_service.PathOf("data/file"), "new"));
 
-        await _service.SignalAsync(_service.Folder.First!.Value, Signals.Kill);
+        await WordService.SignalAsync(_service.Folder.First!.Value, Signals.Kill);
 
         Assert.Equal("a fifo changed socket b", await _service.AskAsync("b"));
         Assert.Equal("new", await _service.AskAsync("file"));
@@ -61,7 +61,7 @@ public sealed class ChangeCheckpointTests : IAsyncLifetime
         Assert.Equal(0, await _service.Doored.CcrctlAsync(
             "join", "p", "--", "/bin/bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/80; echo joined >&3; cat <&3"));
 
-        await _service.SignalAsync(_service.Folder.First!.Value, Signals.Kill);
+        await WordService.SignalAsync(_service.Folder.First!.Value, Signals.Kill);
 
         Assert.Equal("a joined b", await _service.AskAsync("b"));
     }

@@ -59,7 +59,7 @@ public sealed class MissingDoorTests : IAsyncLifetime
     private async Task IsRefusedAsync(string door)
     {
         await _service.Doored.UntilAsync(() => _service.Count(door) > 0, "it names the door");
-        await _service.SignalAsync(_service.Folder.First!.Value, Signals.Kill);
+        await WordService.SignalAsync(_service.Folder.First!.Value, Signals.Kill);
 
         Assert.Equal(1, await _service.Doored.Serving.WaitAsync(Doored.Patience));
         Assert.Equal((1, 0), (_service.Count("is not resumed"), _service.Restarts));

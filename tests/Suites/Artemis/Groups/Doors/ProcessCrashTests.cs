@@ -115,7 +115,7 @@ public sealed class ProcessCrashTests : IAsyncLifetime
             """, "$SERVER | cat");
         await _service.UntilProtectedAsync();
 
-        await _service.SignalAsync(
+        await WordService.SignalAsync(
             ProcessTree.Below(_service.Folder.Init!.Value)
                 .Single(pid => ProcessStatus.OfLiving(pid)?["Name"] == "python3"),
             Signals.Kill);

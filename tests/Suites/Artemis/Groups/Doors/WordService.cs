@@ -76,7 +76,7 @@ internal sealed class WordService : IAsyncDisposable
             signal);
     }
 
-    internal async Task SignalAsync(int pid, int signal)
+    internal static async Task SignalAsync(int pid, int signal)
     {
         Assert.Equal(0, Signals.Send(pid, signal));
         await Until.TrueAsync(() => ProcessStatus.OfLiving(pid) is null, "the process has ended");
