@@ -85,9 +85,10 @@ internal sealed class CalledService(AtomicAction action)
         try
         {
             CallQuestion question = new(CallTopic.End, Call);
-            return (await action.Client.Questions.AskAsync<ReplicaAnswered, AskReplicas>(
+            (CallResult result, _, _, _) = (await action.Client.Questions.AskAsync<ReplicaAnswered, AskReplicas>(
                 reference => new(reference, Call!.Service.Node, question), CancellationToken.None)
-                .ConfigureAwait(false)).Answer.Result;
+                .ConfigureAwait(false)).Answer;
+            return result;
         }
         catch (Exception e) when (e is IOException or CcrException or ObjectDisposedException)
         {

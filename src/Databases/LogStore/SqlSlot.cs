@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Ccr.CcrManager;
 using Ccr.Client;
 using Ccr.Databases.LogStore;
+using Ccr.Databases.Recovery;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Xa;
 
@@ -200,7 +201,8 @@ internal sealed class SqlSlot : SharedSlot, IDatabaseSlot
 
     public bool TakesOrders => true;
 
-    public StoreLineage? Lineage => _store.Databases.StoreDialect.NamesAtPrepare ? new(_store, Log.Self) : null;
+    public IStoreLineage? Lineage =>
+        _store.Databases.StoreDialect.NamesAtPrepare ? new StoreLineage(_store, Log.Self) : null;
 
     public (long Timeline, bool MayChange) FollowFailovers(DatabaseRegistry registry, string database, long timeline)
     {

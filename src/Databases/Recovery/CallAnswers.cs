@@ -1,7 +1,6 @@
 using Ccr.Client;
 using Ccr.Core.Protocol.Messages.Link;
 using Ccr.Databases.Contracts.Names;
-using Ccr.Databases.LogStore;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Databases;
 
@@ -11,7 +10,7 @@ namespace Ccr.Databases.Recovery;
 /// Answers another application's questions about calls, from the database of this replica's log store (ADR 0051). It
 /// answers only for logs that this store has had, so a clone answers nothing about its original's later calls.
 /// </summary>
-internal sealed class CallAnswers(StoreLineage? store, TimeProvider time)
+internal sealed class CallAnswers(IStoreLineage? store, TimeProvider time)
 {
     /// <summary>A longer list would not fit into a frame.</summary>
     private const int PreparedMax = 2_000;
@@ -46,25 +45,25 @@ internal sealed class CallAnswers(StoreLineage? store, TimeProvider time)
     }
 
     /// <summary>The answer leaves only when the standbys have the decision, or the abort marker.</summary>
-    private static async Task<CallAnswer> DecisionAsync(StoreLineage store, CallName call, CancellationToken cancel) =>
+    private static async Task<CallAnswer> DecisionAsync(IStoreLineage store, CallName call, CancellationToken cancel) =>
         call.Action.Suffix.TryGetCounter(out uint epoch, out _)
         && await store.HasHadAsync(call.Action.Owner.Node, call.CallerLog, epoch, cancel).ConfigureAwait(false)
             ? CallAnswer.Of(
                 await store.Database.Decisions!.CommitsAsync(CallKeys.KeyOf(call), cancel).ConfigureAwait(false))
             : NotHere;
 
-    private static async Task<CallAnswer> EndAsync(StoreLineage store, CallName call, CancellationToken cancel) =>
+    private static async Task<CallAnswer> EndAsync(IStoreLineage store, CallName call, CancellationToken cancel) =>
         await store.HasHadAsync(call.Service.Node, call.Service.Log.Hash, call.Service.Epoch, cancel)
             .ConfigureAwait(false)
             ? CallAnswer.Of(!(await ScanAsync(store, cancel).ConfigureAwait(false)).Contains(call))
             : NotHere;
 
     /// <summary>A scan counts only when the standbys have caught up with it.</summary>
-    private static async Task<IEnumerable<CallName>> ScanAsync(StoreLineage store, CancellationToken cancel) =>
+    private static async Task<IEnumerable<CallName>> ScanAsync(IStoreLineage store, CancellationToken cancel) =>
         (await store.Database.ScanDurablyAsync(cancel).ConfigureAwait(false))
         .Select(branch => branch.Managed?.Call).OfType<CallName>();
 
-    private static async Task<CallAnswer> PreparedAsync(StoreLineage store, NodeName caller, CancellationToken cancel)
+    private static async Task<CallAnswer> PreparedAsync(IStoreLineage store, NodeName caller, CancellationToken cancel)
     {
         ManagerIdentity[] logs = [.. store.Logs];
         ProofKey[] prepared = [.. (await ScanAsync(store, cancel).ConfigureAwait(false))

@@ -2,7 +2,6 @@ using Ccr.Client;
 using Ccr.Core.Protocol.Messages.Link;
 using Ccr.Core.Protocol.Messages.Session;
 using Ccr.Databases.Contracts.Names;
-using Ccr.Databases.LogStore;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
 using Ccr.Resources.Databases;
@@ -10,7 +9,7 @@ using Ccr.Resources.Databases;
 namespace Ccr.Databases.Recovery;
 
 /// <summary>What a manager asks other applications about the calls that a database decides (ADR 0051).</summary>
-internal sealed class CallRecovery(ManagerQueries manager, ManagerIdentity self, StoreLineage? store)
+internal sealed class CallRecovery(ManagerQueries manager, ManagerIdentity self, IStoreLineage? store)
 {
     /// <summary>Finds the outcome of this service's branch. The caller writes an abort marker if it has none.</summary>
     public async Task<(bool? Commits, string WhyNot)> AskCallerAsync(CallName call, CancellationToken cancel)

@@ -1,5 +1,5 @@
 using Ccr.CcrManager;
-using Ccr.Databases.LogStore;
+using Ccr.Databases.Recovery;
 
 namespace Ccr.Resources.Databases;
 
@@ -21,7 +21,7 @@ internal interface IDatabaseSlot
     bool IsJustTaken => false;
 
     /// <summary>Null unless the log store is in a database that can take part in calls without a log.</summary>
-    StoreLineage? Lineage => null;
+    IStoreLineage? Lineage => null;
 
     /// <summary>Follows a database's timeline through the failovers that are known to have lost nothing.</summary>
     /// <returns>

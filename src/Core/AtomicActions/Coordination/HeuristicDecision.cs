@@ -95,7 +95,8 @@ internal sealed class HeuristicDecision(Lane lane, Coordinator coordinator)
         coordinator.SuperiorGone(Why);
         lane.Reply(coordinator.Action, session, new Accomplished(command.Reference,
             $"{coordinator.Action} is resolved here manually: {command.Decision}. Check whether the database of "
-            + $"{up.Node} has the same outcome. Until 'ccrctl forget', it is recorded as heuristic damage."), noted);
+            + $"{up.Node} has the same outcome. It is recorded as heuristic damage until you run "
+            + $"'ccrctl forget {coordinator.Action}'."), noted);
     }
 
     private void CarryOut(Decision decision, string by, long after)

@@ -67,6 +67,11 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
             };
             try
             {
+                if (!parse.GetValue(_program.Anew))
+                {
+                    await service.CrashLoop.PauseAsync(Notices, service.Cancellation);
+                }
+
                 return await RunAsync(parse, settings, backup, service);
             }
             catch (OperationCanceledException) when (service.Cancellation.IsCancellationRequested)
@@ -131,11 +136,6 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
         GroupFolder folder = backup.Folder;
         List<long> crashes = [];
         int? lastCrash = null;
-        if (!parse.GetValue(_program.Anew))
-        {
-            await service.CrashLoop.PauseAsync(Notices, service.Cancellation);
-        }
-
         for (bool anew = parse.GetValue(_program.Anew); ; anew = false)
         {
             ServicePlan plan = await ServicePlan.MakeAsync(folder, settings, Notices, service.Cancellation);
@@ -183,8 +183,7 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
             if (crash is null or { Response: CrashResponse.CountAsProgram })
             {
                 lastCrash = exitCode == 0 ? KeepsCrashing : exitCode;
-                crashes.RemoveAll(at => Stopwatch.GetElapsedTime(at) > CrashPeriod);
-                crashes.Add(Stopwatch.GetTimestamp());
+                Count(crashes);
                 await service.CrashLoop.CrashedAsync(exitCode);
             }
             else if (crash.Response == CrashResponse.DropInput)
@@ -198,6 +197,13 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
                     $"The program of '{folder.Name}' was killed or has crashed (exit code {exitCode}). Restarting it.");
             }
         }
+    }
+
+    /// <summary>Adds a crash at this moment, and drops those that are older than the period.</summary>
+    private static void Count(List<long> crashes)
+    {
+        crashes.RemoveAll(at => Stopwatch.GetElapsedTime(at) > CrashPeriod);
+        crashes.Add(Stopwatch.GetTimestamp());
     }
 
     /// <summary>Returns the exit code, or null if the role has changed before any program ran.</summary>

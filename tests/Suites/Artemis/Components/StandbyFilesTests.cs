@@ -2,7 +2,7 @@ using Ccr.Artemis.Storage.Files;
 using Ccr.Artemis.Tests.Support;
 using Microsoft.Win32.SafeHandles;
 
-namespace Ccr.Artemis.Components;
+namespace Ccr.Artemis.Tests.Components;
 
 /// <summary>The primary and the backup share the directory here, as they may on one machine or with NFS.</summary>
 public sealed class StandbyFilesTests : IDisposable

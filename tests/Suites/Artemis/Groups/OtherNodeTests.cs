@@ -2,7 +2,7 @@ using Ccr.Artemis.Groups.Support;
 using Ccr.Artemis.Processes.Support;
 using Ccr.TestSupport;
 
-namespace Ccr.Artemis.Groups;
+namespace Ccr.Artemis.Tests.Groups;
 
 /// <summary>Refusals that concern another node than the group's own.</summary>
 [Trait("Category", "Long")]

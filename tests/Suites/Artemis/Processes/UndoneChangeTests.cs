@@ -1,6 +1,6 @@
 using Ccr.Artemis.Processes.Support;
 
-namespace Ccr.Artemis.Processes;
+namespace Ccr.Artemis.Tests.Processes;
 
 /// <summary>Without a backup and outside --files, a restart undoes each kind of change, however it was made.</summary>
 [Trait("Category", "Long")]

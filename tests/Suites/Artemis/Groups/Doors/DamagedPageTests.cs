@@ -1,4 +1,6 @@
-namespace Ccr.Artemis.Groups.Doors;
+using Ccr.Artemis.Groups.Doors;
+
+namespace Ccr.Artemis.Tests.Groups.Doors;
 
 /// <summary>A program without files has its pages verified by the jacket, while that loads them.</summary>
 [Trait("Category", "Long")]

@@ -4,10 +4,11 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using Ccr.Artemis.Groups.Doors;
 using Ccr.Demo;
 using Ccr.TestSupport;
 
-namespace Ccr.Artemis.Groups.Doors;
+namespace Ccr.Artemis.Tests.Groups.Doors;
 
 /// <summary>Each command gets namespaces with a host name and a hosts file, as if it ran on another machine.</summary>
 [Trait("Category", "Long")]

@@ -1,4 +1,6 @@
-namespace Ccr.Artemis.Groups.Doors;
+using Ccr.Artemis.Groups.Doors;
+
+namespace Ccr.Artemis.Tests.Groups.Doors;
 
 /// <summary>Behind a door, a checkpoint must not wait for the program, which may wait for that checkpoint.</summary>
 [Trait("Category", "Long")]

@@ -1,10 +1,12 @@
 using System.Diagnostics;
+using Ccr.Artemis.Groups.Doors;
 using Ccr.Artemis.Groups.Support;
 using Ccr.Artemis.Processes.Support;
+using Ccr.Artemis.Tests.Groups.Support;
 using Ccr.Demo;
 using Ccr.TestSupport;
 
-namespace Ccr.Artemis.Groups.Doors;
+namespace Ccr.Artemis.Tests.Groups.Doors;
 
 /// <summary>
 /// Ordinary services under 'artemis up', with customers. Each tier is killed during a large download. Then the primary

@@ -1,9 +1,11 @@
 using System.Globalization;
 using System.Security.Cryptography;
+using Ccr.Artemis.Groups.Doors;
 using Ccr.Artemis.Groups.Support;
+using Ccr.Artemis.Tests.Groups.Support;
 using Ccr.Demo;
 
-namespace Ccr.Artemis.Groups.Doors;
+namespace Ccr.Artemis.Tests.Groups.Doors;
 
 /// <summary>A response's cost follows what was written, also in a runtime with threads (ADR 40).</summary>
 [Trait("Category", "Long")]

@@ -1,6 +1,7 @@
 using System.IO.MemoryMappedFiles;
+using Ccr.Artemis.Groups.Doors;
 
-namespace Ccr.Artemis.Groups.Doors;
+namespace Ccr.Artemis.Tests.Groups.Doors;
 
 /// <summary>An ordinary user's server cannot see that root has mapped a file. It still has root's writes.</summary>
 [Trait("Category", "Long")]

@@ -1,9 +1,10 @@
 using System.Globalization;
 using System.Security.Cryptography;
+using Ccr.Artemis.Groups.Doors;
 using Ccr.Artemis.Processes.Support;
 using Ccr.Demo;
 
-namespace Ccr.Artemis.Groups.Doors;
+namespace Ccr.Artemis.Tests.Groups.Doors;
 
 /// <summary>The work of a switchover does not grow with the files that have not changed.</summary>
 [Trait("Category", "Long")]
@@ -26,7 +27,11 @@ public sealed class WarmSwitchoverTests
         // The first backup has no such file. The second one has it, and gets the new primary's segments.
         for (int turn = 0; turn < 2; turn++)
         {
-            await (turn == 0 ? Task.CompletedTask : cluster.KeepBackupAsync());
+            if (turn > 0)
+            {
+                await cluster.KeepBackupAsync();
+            }
+
             await cluster.PairedAsync();
             Assert.True(await cluster.Primary.ArtemisAsync("status", "--wait", "90s") == 0, cluster.Said);
             Assert.True(await cluster.Primary.ArtemisAsync("switchover") == 0, cluster.Said);

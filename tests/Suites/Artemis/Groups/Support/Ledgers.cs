@@ -1,7 +1,8 @@
+using Ccr.Artemis.Groups.Support;
 using Ccr.Demo;
 using Ccr.TestSupport;
 
-namespace Ccr.Artemis.Groups.Support;
+namespace Ccr.Artemis.Tests.Groups.Support;
 
 /// <summary>Lines of bash that start the services of tests/Programs/Ledgers.</summary>
 internal static class Ledgers
