@@ -25,7 +25,7 @@ internal sealed class TlsFolder(string path)
     public bool IsShared => !Exists && File.Exists(Path.Combine(Root, "tls.crt"));
 
     /// <summary>True in a program under ARTEMIS, whose launcher covers the folder (launcher/secrets.c).</summary>
-    public bool IsHidden => OperatingSystem.IsLinux() && Directory.Exists(Root)
+    public bool IsHidden => Platform.IsLinux && Directory.Exists(Root)
         && File.GetUnixFileMode(Root) == UnixFileMode.None
         && File.ReadAllText("/proc/self/mountinfo").Contains(" - tmpfs hidden ", StringComparison.Ordinal);
 
