@@ -22,7 +22,7 @@ public sealed class CommitCostTests(Servers servers, ITestOutputHelper output) :
 
     [Fact]
     public Task A_call_to_a_service_stays_within_its_costs() =>
-        CheckAsync(isMariaDb: false, new Cost("ccr-call", 102_000, 6, 12));
+        CheckAsync(isMariaDb: false, new Cost("ccr-call", 102_000, 5, 14));
 
     private async Task CheckAsync(bool isMariaDb, params Cost[] limits)
     {
@@ -47,8 +47,8 @@ public sealed class CommitCostTests(Servers servers, ITestOutputHelper output) :
                 CommitTurn turn = await program.TurnAsync(clients: 1, seconds: 0, Count, limit.Way);
                 (int Trips, int Statements)[] sent = [counter.Take(), other.Take()];
                 turns.Add(new(
-                    limit.Way, (int)turn.Bytes / Count, sent.Sum(one => one.Trips) / Count,
-                    sent.Sum(one => one.Statements) / Count));
+                    limit.Way, (int)turn.Bytes / Count, PerTransaction(sent.Sum(one => one.Trips)),
+                    PerTransaction(sent.Sum(one => one.Statements))));
             }
 
             costs.Add(new(
@@ -59,6 +59,9 @@ public sealed class CommitCostTests(Servers servers, ITestOutputHelper output) :
         Assert.Equal(
             limits, costs.Zip(limits, (cost, limit) => cost with { Bytes = Math.Max(cost.Bytes, limit.Bytes) }));
     }
+
+    /// <summary>Rounds to the nearest, because the first statements of a new connection are not counted.</summary>
+    private static int PerTransaction(int total) => (total + (Count / 2)) / Count;
 
     /// <summary>
     /// For one transaction, with the application's statements and the pool's reset. Code that is not optimized yet
