@@ -37,6 +37,7 @@ internal sealed class Shell : IDisposable
         RedirectStandardInput = true,
         RedirectStandardOutput = true,
         RedirectStandardError = true,
+        InheritedHandles = [], // a pipe of the caller's shell would become a part of each checkpoint
         WorkingDirectory = "/",
         Environment = { ["PATH"] = "/usr/sbin:/usr/bin:/sbin:/bin", ["LC_ALL"] = "C" },
     })!;
