@@ -114,8 +114,8 @@ struct common {
     volatile uint32_t requests, requests_served, reports_loss, wants_tracer;
     int32_t tracing;                          /* 1: possible, -1: forbidden, 0: not tried yet */
     uint16_t connecting_to[UINT16_MAX + 1];   /* by port: before/tcp_peers.h */
-    uint64_t udp_ports[1024];                 /* as bits. These two: before/udp_peers.h */
-    uint32_t has_sent_datagram;
+    uint64_t udp_ports[1024];                 /* as bits. These three: before/udp_peers.h */
+    uint32_t has_sent_datagram, has_connected_udp;
 };
 
 #define COMMON ((struct common *)table(SCRATCH_COMMON)->data)

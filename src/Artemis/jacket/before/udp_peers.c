@@ -25,10 +25,19 @@ static struct sockaddr_in6 note_port(int fd)
     return own;
 }
 
+static bool read_peer(int fd, struct sockaddr_in6 *peer)
+{
+    return RAW(SYS_getpeername, fd, peer, &(socklen_t){sizeof *peer}) == 0;
+}
+
 void udp_bound(int fd)
 {
-    if (arena_stands && COMMON->is_begun && is_watched(fd))
-        note_port(fd);
+    struct sockaddr_in6 peer;
+    if (!arena_stands || !COMMON->is_begun || !is_watched(fd))
+        return;
+    note_port(fd);
+    if (read_peer(fd, &peer) && peer.sin6_port != __builtin_bswap16(DNS_PORT))
+        COMMON->has_connected_udp = 1;
 }
 
 static bool is_loopback(const struct sockaddr *address)
@@ -42,12 +51,8 @@ static bool is_loopback(const struct sockaddr *address)
            (IN6_IS_ADDR_V4MAPPED(host) && host->s6_addr[12] == LOOPBACK_NETWORK);
 }
 
-void udp_sending(int fd, const struct sockaddr *address, socklen_t length)
+static void note_destination(int fd, const struct sockaddr *address)
 {
-    if (!address || length < sizeof(struct sockaddr_in) || !jacket_is_on() ||
-        (address->sa_family != AF_INET && (address->sa_family != AF_INET6 || length < sizeof(struct sockaddr_in6))) ||
-        !is_watched(fd))
-        return;
     struct sockaddr_in6 own = note_port(fd);
     if (!own.sin6_port) { /* the send would bind it, and a reply could come before the port is noted */
         RAW(SYS_bind, fd, &own, sizeof own);
@@ -59,4 +64,21 @@ void udp_sending(int fd, const struct sockaddr *address, socklen_t length)
         return;
     outside_datagram(address);
     COMMON->has_sent_datagram = 1;
+}
+
+static bool is_internet(const struct sockaddr *address, socklen_t length)
+{
+    return length >= sizeof(struct sockaddr_in) &&
+           (address->sa_family == AF_INET || (address->sa_family == AF_INET6 && length >= sizeof(struct sockaddr_in6)));
+}
+
+void udp_sending(int fd, const struct sockaddr *address, socklen_t length)
+{
+    struct sockaddr_in6 peer;
+    if (!jacket_is_on())
+        return;
+    if (address && is_internet(address, length) && is_watched(fd))
+        note_destination(fd, address);
+    else if (!address && COMMON->has_connected_udp && is_watched(fd) && read_peer(fd, &peer))
+        note_destination(fd, (const struct sockaddr *)&peer);
 }

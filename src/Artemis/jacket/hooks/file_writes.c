@@ -4,11 +4,13 @@
 #include "file_writes.h"
 
 #include "syscalls.h"
+#include "udp_peers.h"
 
 bool write_tracked(struct write_call call, ssize_t *result)
 {
     struct logged_write logged;
     pthread_testcancel(); /* a logged write bypasses the C library's cancellation point */
+    udp_sending(call.descriptor, NULL, 0);
     if (!call.count || !writes_begin(&logged, call.descriptor))
         return false;
     *result = RAW(call.number, call.descriptor, call.data, call.count, call.offset, 0, call.flags);

@@ -1,12 +1,13 @@
 /*
- * The writes of stdio, for the write log. A stream does not call the symbol write. It calls _IO_file_write through a
- * table of functions in the C library's data, and that pointer is replaced.
+ * The writes of stdio, for the write log and the record of datagrams. A stream does not call the symbol write. It calls
+ * _IO_file_write through a table of functions in the C library's data, and that pointer is replaced.
  */
 #define _GNU_SOURCE
 #include "real.h"
 #include "symbols.h"
 #include "syscalls.h"
 #include "text.h"
+#include "udp_peers.h"
 #include "writes.h"
 
 typedef ssize_t (*stream_function)(FILE *stream, const void *data, ssize_t bytes);
@@ -16,6 +17,7 @@ static stream_function original;
 static ssize_t write_stream(FILE *stream, const void *data, ssize_t bytes)
 {
     struct logged_write logged;
+    udp_sending(stream->_fileno, NULL, 0);
     if (!writes_begin(&logged, stream->_fileno))
         return original(stream, data, bytes);
     int cancel_state = 0;

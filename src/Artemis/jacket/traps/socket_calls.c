@@ -42,6 +42,7 @@ static long connect_socket(struct call *call)
     long result = perform(call);
     tcp_connected(fd, port);
     udp_bound(fd);
+    udp_sending(fd, 0, 0); /* the writes of such code are not trapped */
     if ((result == 0 || result == -EINPROGRESS || result == -EINTR) && jacket_is_on() &&
         !ccr_guard_allows(fd, (const struct sockaddr *)call->argument[1], (socklen_t)call->argument[2])) {
         RAW(SYS_shutdown, fd, SHUT_RDWR);

@@ -49,15 +49,20 @@ public sealed class OutsideSocketTests
         }
     }
 
-    [Fact]
-    public async Task A_datagram_counts_only_if_it_leaves_the_group()
+    [Theory]
+    [InlineData("server.sendto(b'x', connected.getpeername())")]
+    [InlineData("connected.send(b'x')")]
+    [InlineData("os.write(connected.fileno(), b'x')")]
+    [InlineData("os.system('bash -c \"echo x >/dev/udp/%s/%d\"' % connected.getpeername())")]
+    public async Task A_datagram_counts_only_if_it_leaves_the_group(string send)
     {
         await using Scripted script = new();
         using UdpClient outside = new(new IPEndPoint(IPAddress.Loopback, 0));
-        await script.StartAsync("""
+        await script.StartAsync($"""
             def udp(): return socket.socket(type=socket.SOCK_DGRAM)
             def echo(client): return client.sendto(b"x", server.getsockname()), server.sendto(*server.recvfrom(9))
             server = udp(); server.bind(("127.0.0.1", 0))
+            connected = udp(); connected.connect(("127.0.0.1", {((IPEndPoint)outside.Client.LocalEndPoint!).Port}))
             """);
         await script.Program.KillAsync();
         await script.Program.RestartAsync();
@@ -65,8 +70,7 @@ public sealed class OutsideSocketTests
         await script.AskAsync("echo(udp())");
         Assert.Empty(new UncoveredWrites(script.Program.Folder, new()).Problems);
 
-        int port = ((IPEndPoint)outside.Client.LocalEndPoint!).Port;
-        await script.AskAsync($"server.sendto(b'x', ('127.0.0.1', {port}))");
+        await script.AskAsync(send);
         StatusProblem problem = Assert.Single(new UncoveredWrites(script.Program.Folder, new()).Problems);
         Assert.Equal(StatusProblem.UncoveredSocket, problem.Kind);
     }
