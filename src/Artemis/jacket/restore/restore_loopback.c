@@ -110,6 +110,8 @@ static void restore_connection(const struct descriptor *one)
     unsigned always = peer ? 0 : PORT_THERE; /* that port may be another program's */
     const void *there = peer ? peer->address : one->peer_address;
     uint64_t longer = peer && peer->channel_length > one->channel_length ? peer->channel_length : one->channel_length;
+    /* When the kernel tunes a send buffer, it also cuts it down to the limit. */
+    uint64_t most = buffers_set(SEND_BUFFER, BUFFER_MOST, buffer_for(longer));
     uint64_t first = buffers_set(SEND_BUFFER, BUFFER_FIRST, buffer_for(longer));
     for (unsigned given_up = always; !try_connect(one, there, given_up | always, ends); given_up++)
         if (given_up == ALL_OF_THEM)
@@ -126,6 +128,7 @@ static void restore_connection(const struct descriptor *one)
     } else {
         RAW(SYS_close, ends[1]);
     }
+    buffers_set(SEND_BUFFER, BUFFER_MOST, most);
     limit_sending(ends[0], one, first);
     finish_end(ends[0], one);
 }

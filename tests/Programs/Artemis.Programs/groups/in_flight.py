@@ -52,14 +52,19 @@ def full() -> Steps:
     talk(one, other)
 
 
-def large_buffers() -> Steps:
+def large_buffers(most: int = len(DATA)) -> Steps:
     one, other = pair()
     one.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 4 << 20)
     other.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 20)
-    data = fill(one)
+    data = fill(one, most)
     yield
     expect(other, data)
     talk(one, other)
+
+
+def medium_buffers() -> Steps:
+    """More than the network's limits allow, and less than the kernel would tune a send buffer to."""
+    return large_buffers(1_500_000)
 
 
 def half_closed() -> Steps:
@@ -150,8 +155,8 @@ def ended_thread() -> Steps:
 
 
 KINDS: dict[str, Callable[[], Steps]] = {kind.__name__: kind for kind in (
-    full, large_buffers, half_closed, closed, unaccepted, full_backlog, unix_unaccepted, removed_directory,
-    ended_thread)}
+    full, large_buffers, medium_buffers, half_closed, closed, unaccepted, full_backlog, unix_unaccepted,
+    removed_directory, ended_thread)}
 held: dict[str, Steps] = {}
 
 

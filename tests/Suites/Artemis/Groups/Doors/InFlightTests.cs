@@ -8,7 +8,7 @@ public sealed class InFlightTests
 {
     /// <summary>Each response needs a checkpoint. The kinds are those of groups/in_flight.py.</summary>
     [Theory]
-    [InlineData("full large_buffers half_closed closed")]
+    [InlineData("full large_buffers medium_buffers half_closed closed")]
     [InlineData("unaccepted full_backlog unix_unaccepted")]
     [InlineData("removed_directory ended_thread")]
     public async Task It_blocks_no_checkpoint_and_survives_kills(string kinds)
