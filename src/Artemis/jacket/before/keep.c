@@ -20,6 +20,7 @@
 #include "fifo_writes.h"
 #include "folders.h"
 #include "identity.h"
+#include "keep_metadata.h"
 #include "keeper.h"
 #include "known.h"
 #include "note.h"
@@ -27,11 +28,6 @@
 #include "syscalls.h"
 #include "text.h"
 #include "writes.h"
-
-bool keep_is_recording(void)
-{
-    return KEEPER->is_on || KEEPER->notes_names;
-}
 
 static bool group_has(const char *name)
 {
@@ -71,6 +67,8 @@ void keep_name(struct change *change, int folder, const char *path, enum name_ch
         KEEPER->follows_link = (uint32_t)RAW(SYS_gettid);
     if ((error < 0 && error != -ENOENT) || what == (is_there ? NAME_GIVEN : NAME_TAKEN))
         return; /* the call will fail */
+    if (is_there)
+        keep_before_removal(folder, path, &there);
     if (is_there && S_ISDIR(there.mode))
         return what == NAME_TAKEN ? keep_folder(change, folder, path, &there) : (void)0;
     keeper_lock();

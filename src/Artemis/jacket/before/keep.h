@@ -4,9 +4,6 @@
 
 #include "change.h"
 
-/* Whether changes are recorded: from the first checkpoint on, or from the start in a group with a backup. */
-bool keep_is_recording(void);
-
 enum name_change {
     NAME_TAKEN,   /* whatever it leads to loses it */
     NAME_GIVEN,   /* to something new */

@@ -6,12 +6,11 @@
 #include "keep_metadata.h"
 #include <fcntl.h>
 #include <sys/stat.h>
-#include "keep.h"
 #include "keeper.h"
 #include "known.h"
 #include "spare.h"
 
-enum { NAME_BYTES = 256, TEXT_BYTES = NAME_BYTES + 16 };
+enum { NAME_BYTES = 256, TEXT_BYTES = NAME_BYTES + 16, LIST_BYTES = 2048 };
 
 static long find_target(const struct metadata_call *call, struct found *file)
 {
@@ -134,11 +133,33 @@ void keep_metadata_done(struct change *change, const struct kept_metadata *kept,
     keeper_unlock();
 }
 
-void keep_linked(int directory, const char *path, int flags)
+static void keep_at_once(struct metadata_call call)
 {
     struct change change = {.is_held = true}; /* by the caller */
-    int follows = flags & AT_SYMLINK_FOLLOW ? 0 : AT_SYMLINK_NOFOLLOW;
-    struct metadata_call call = {METADATA_LINKS, directory, path, follows, 0};
     struct kept_metadata kept = keep_metadata(&change, call);
     keep_metadata_done(&change, &kept, true);
+}
+
+void keep_linked(int directory, const char *path, int flags)
+{
+    int follows = flags & AT_SYMLINK_FOLLOW ? 0 : AT_SYMLINK_NOFOLLOW;
+    keep_at_once((struct metadata_call){METADATA_LINKS, directory, path, follows, 0});
+}
+
+void keep_before_removal(int directory, const char *path, const struct found *file)
+{
+    char names[LIST_BYTES];
+    if (!KEEPER->is_on || !(S_ISDIR(file->mode) || S_ISREG(file->mode)))
+        return;
+    keeper_lock();
+    bool is_old = !known_of_file(file, known_as_new(file->device));
+    long bytes = is_old && find_path(directory, path) ? RAW(SYS_llistxattr, KEEPER->path, names, sizeof names) : 0;
+    if (bytes == -ERANGE)
+        lose();
+    keeper_unlock();
+    for (const char *name = names; name < names + bytes; name += text_length(name) + 1)
+        if (text_starts(name, "user.") || text_starts(name, "system.posix_acl_"))
+            keep_at_once((struct metadata_call){METADATA_ATTRIBUTE, directory, path, 0, name});
+    if (is_old && S_ISDIR(file->mode) && (file->user || file->group) && RAW(SYS_geteuid) == 0)
+        keep_at_once((struct metadata_call){METADATA_OWNER, directory, path, 0, 0});
 }

@@ -27,5 +27,7 @@ void keep_metadata_done(struct change *change, const struct kept_metadata *kept,
 
 /* Before a file gets another hard link, with the flags of linkat. A backup needs both names. */
 void keep_linked(int directory, const char *path, int flags);
+/* Before a name is removed or replaced. A restart recreates a directory, and a file of another file system. */
+void keep_before_removal(int directory, const char *path, const struct found *file);
 
 #endif

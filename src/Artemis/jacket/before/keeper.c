@@ -5,6 +5,11 @@
 #define WAITED_FOR (1u << 31)
 #define LOOK_NS 20000000
 
+bool keep_is_recording(void)
+{
+    return KEEPER->is_on || KEEPER->notes_names;
+}
+
 static bool change_lock(uint32_t from, uint32_t to)
 {
     return __atomic_compare_exchange_n(&KEEPER->lock, &from, to, false, __ATOMIC_SEQ_CST, __ATOMIC_SEQ_CST);

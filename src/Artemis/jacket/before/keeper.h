@@ -37,6 +37,9 @@ struct keeper {
 
 #define KEEPER ((struct keeper *)table(SCRATCH_BEFORE)->data)
 
+/* Whether changes are recorded: from the first checkpoint on, or from the start in a group with a backup. */
+bool keep_is_recording(void);
+
 /* Held while something is kept. */
 void keeper_lock(void);
 void keeper_unlock(void);

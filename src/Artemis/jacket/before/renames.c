@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 #include "keep.h"
+#include "keeper.h"
 
 void keep_renamed(struct change *change, struct name from, struct name to, bool exchanges)
 {

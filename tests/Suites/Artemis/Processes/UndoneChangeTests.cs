@@ -14,6 +14,7 @@ public sealed class UndoneChangeTests
         for name in "a", "b", "held":
             with open("d/" + name, "w") as file: file.write(name)
             os.setxattr("d/" + name, "user.old", b"\0" * 3000); os.utime("d/" + name, ns=(5, 10 ** 18))
+        os.setxattr("d/sub", "user.old", b"1")
         held = os.open("d/held", os.O_RDWR); os.chmod("d/b", 0o444)
         def look():
             return [(name, one.st_mode, one.st_uid, one.st_gid, one.st_mtime_ns, one.st_size,
@@ -40,6 +41,19 @@ public sealed class UndoneChangeTests
     [InlineData("generated()")]
     [InlineData("plugin()")]
     public Task A_restart_undoes(string change) => AssertUndoneAsync(change);
+
+    [Fact]
+    public async Task A_removed_directory_comes_back_with_its_attributes()
+    {
+        await using Scripted script = new();
+        await script.StartAsync(Setup);
+
+        await script.AskAsync("os.rmdir('d/sub')");
+        await script.Program.KillAsync();
+        await script.Program.RestartAsync();
+
+        Assert.Equal("1", await script.AskAsync("int(os.getxattr('d/sub', 'user.old'))"));
+    }
 
     [Fact]
     [Needs("root")]
