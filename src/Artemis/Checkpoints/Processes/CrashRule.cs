@@ -20,7 +20,7 @@ internal static class CrashRule
     /// <param name="group">The group's settings.</param>
     /// <param name="isJava">A JVM takes SIGQUIT as a request for a thread dump, and jcmd sends it.</param>
     internal static int? ShutdownOf(ProcessTable.Entry process, GroupSettings group, bool isJava) =>
-        group.NeverEnds && (process.FromOutside & ~(isJava ? Bits(Quit) : 0)) is > 0 and var signals
+        (process.FromOutside & (group.NeverEnds ? ~(isJava ? Bits(Quit) : 0) : Fatal)) is > 0 and var signals
             ? BySignal + (int)ulong.Log2(signals) + 1
             : null;
 

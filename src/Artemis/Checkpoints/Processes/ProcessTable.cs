@@ -53,7 +53,7 @@ internal sealed class ProcessTable(SafeFileHandle state) : IDisposable
     /// <param name="InnerPid">The process's ID in the group.</param>
     /// <param name="Role">Its role.</param>
     /// <param name="FromGroup">The signals that the group has sent it, as bits.</param>
-    /// <param name="FromOutside">The requests to end that it has handled, as bits.</param>
+    /// <param name="FromOutside">The signals to end that it has handled, as bits.</param>
     /// <param name="Status">What its parent's wait has told, or -1.</param>
     [StructLayout(LayoutKind.Sequential)]
     internal readonly record struct Entry(

@@ -31,6 +31,11 @@ static uint64_t bit_of(int number)
     return 1ULL << (unsigned)(number - 1);
 }
 
+static bool is_request_to_end(int number)
+{
+    return number == SIGTERM || number == SIGINT || number == SIGQUIT;
+}
+
 static uint32_t entry_count(void)
 {
     uint32_t count = PROCESSES->count;
@@ -125,9 +130,10 @@ void process_reaped(int pid, int status)
         entry->status = status;
 }
 
-bool is_request_to_end(int number)
+bool ends_from_outside(int number)
 {
-    return number == SIGTERM || number == SIGINT || number == SIGQUIT;
+    return is_request_to_end(number) || number == SIGABRT || number == SIGSEGV || number == SIGBUS ||
+           number == SIGILL || number == SIGFPE;
 }
 
 bool is_from_outside(const siginfo_t *info)
@@ -152,9 +158,9 @@ void process_signalled(int number, const siginfo_t *info, const void *context)
 {
     if (jacket_is_on())
         __atomic_fetch_add(&PROCESSES->signals_handled, 1, __ATOMIC_RELAXED);
-    if (!is_request_to_end(number))
+    if (!ends_from_outside(number))
         return;
-    if (jacket_is_on() && info)
+    if (jacket_is_on() && info && (is_request_to_end(number) || is_from_outside(info)))
         note_request(number, info);
     if (context && !(((const ucontext_t *)context)->uc_sigmask.__val[0] & bit_of(JACKET_SIGNAL)))
         mask_own_signal(SIG_UNBLOCK);

@@ -24,7 +24,7 @@ struct process_entry {
     uint32_t pid;
     uint32_t role;
     uint64_t from_group;   /* signals that the group has sent it */
-    uint32_t from_outside; /* requests to end that it has handled */
+    uint32_t from_outside; /* signals to end that it has handled */
     int32_t status;        /* as its parent's wait has told, or -1 */
 };
 
@@ -46,10 +46,10 @@ void process_signalling_by(int pidfd, int number);
 void process_reaped(int pid, int status);
 
 /*
- * SIGTERM, SIGINT and SIGQUIT. A handler for one must get SA_SIGINFO, and block the jacket's signal. So no checkpoint
- * has a shutdown that the table does not show.
+ * SIGTERM, SIGINT, SIGQUIT, SIGABRT and the signals of faults. A handler for one must get SA_SIGINFO, and block the
+ * jacket's signal. So no checkpoint has a shutdown that the table does not show.
  */
-bool is_request_to_end(int number);
+bool ends_from_outside(int number);
 /* Whether no process of the group has sent it. Process 1 only passes signals on. */
 bool is_from_outside(const siginfo_t *info);
 /* The program has taken a signal. With a context, its handler is about to run, and the jacket's signal is unblocked. */

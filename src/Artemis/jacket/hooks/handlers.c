@@ -40,7 +40,7 @@ static full_handler as_program_knows(int number, full_handler seen, full_handler
     return is_countable(number) && seen == count_and_run ? before : seen;
 }
 
-/* See is_request_to_end. */
+/* See ends_from_outside. */
 static void ask_for_sender(int number, struct sigaction *action)
 {
     lacks_info[number] = !(action->sa_flags & SA_SIGINFO);
@@ -67,19 +67,19 @@ HOOK int sigaction(int number, const struct sigaction *action, struct sigaction 
         return jacket_signal_action(number, action, old);
     struct sigaction ours;
     full_handler before = is_countable(number) ? programs[number] : NULL;
-    bool lacked_info = is_request_to_end(number) && lacks_info[number];
+    bool lacked_info = ends_from_outside(number) && lacks_info[number];
     if (action) {
         ours = *action;
         without_jacket(&action->sa_mask, &ours.sa_mask);
         if (is_countable(number) && is_function(ours.sa_handler)) {
             programs[number] = ours.sa_sigaction;
             ours.sa_sigaction = count_and_run;
-            if (is_request_to_end(number))
+            if (ends_from_outside(number))
                 ask_for_sender(number, &ours);
         }
     }
     int result = real()->sigaction(number, action ? &ours : NULL, old);
-    if (result == 0 && old && old->sa_sigaction == count_and_run && is_request_to_end(number)) {
+    if (result == 0 && old && old->sa_sigaction == count_and_run && ends_from_outside(number)) {
         old->sa_flags &= lacked_info ? ~SA_SIGINFO : ~0;
         sigdelset(&old->sa_mask, JACKET_SIGNAL);
     }
@@ -104,7 +104,7 @@ static signal_function by_older(signal_function (*older)(int, signal_function), 
         programs[number] = (full_handler)(void *)handler;
     signal_function seen = older(number, counted ? (signal_function)(void *)count_and_run : handler);
     struct sigaction now;
-    if (seen != SIG_ERR && counted && is_request_to_end(number) && real()->sigaction(number, NULL, &now) == 0) {
+    if (seen != SIG_ERR && counted && ends_from_outside(number) && real()->sigaction(number, NULL, &now) == 0) {
         ask_for_sender(number, &now);
         real()->sigaction(number, &now, NULL);
     }

@@ -227,8 +227,9 @@ void jacket_handler(int signal, siginfo_t *info, void *context)
     const greg_t *registers = ((ucontext_t *)context)->uc_mcontext.gregs;
     if (undo_puts_off(registers[REG_RAX]))
         return;
-    do
+    do {
+        signals_note_mask(((ucontext_t *)context)->uc_sigmask.__val[0]);
         enter((uint64_t)registers[REG_RIP]);
-    while (held_waits());
+    } while (held_waits());
     interruption_pass_on(context);
 }

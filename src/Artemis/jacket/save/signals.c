@@ -10,6 +10,7 @@
 #include "held.h"
 #include "plan.h"
 #include "process_table.h"
+#include "reserved_signals.h"
 #include "syscalls.h"
 #include "text.h"
 
@@ -19,6 +20,8 @@
 #define JACKET_SIGNAL_BIT (1ull << (JACKET_SIGNAL - 1))
 
 _Static_assert(sizeof(siginfo_t) == 128, "the kernel writes 128 octets");
+
+static uint64_t unblocked; /* by any thread of this pause */
 
 static uint64_t waiting(void)
 {
@@ -124,8 +127,30 @@ void signals_save_own(uint32_t thread)
     leave();
 }
 
+void signals_note_mask(uint64_t blocked)
+{
+    __atomic_fetch_or(&unblocked, ~blocked, __ATOMIC_SEQ_CST);
+}
+
+static bool kills_by_default(int number)
+{
+    struct signal_action action = {0};
+    RAW(SYS_rt_sigaction, number, 0, &action, 8);
+    return action.handler == (uint64_t)SIG_DFL && number != SIGURG && number != SIGWINCH &&
+           (number < SIGCHLD || number > SIGTTOU);
+}
+
+/* Such a signal ends the program after the pause, and would end each restart too. */
+static bool ends_program(const struct sent_signal *sent, uint64_t deliverable)
+{
+    int number = (int)sent->number;
+    return is_from_outside(&sent->info) &&
+           (ends_from_outside(number) || ((deliverable & (1ULL << (sent->number - 1))) && kills_by_default(number)));
+}
+
 void signals_save_of_process(uint32_t leader)
 {
+    uint64_t deliverable = __atomic_exchange_n(&unblocked, 0, __ATOMIC_SEQ_CST);
     if (!waiting())
         return;
     uint64_t from = TABLE_COUNT_OF(SECTION_SIGNALS, struct sent_signal);
@@ -137,7 +162,7 @@ void signals_save_of_process(uint32_t leader)
     struct sent_signal *sent = TABLE_AT(SECTION_SIGNALS, struct sent_signal);
     uint64_t kept = from;
     for (uint64_t i = from; i < TABLE_COUNT_OF(SECTION_SIGNALS, struct sent_signal); i++)
-        if (!tells_of_waking(&sent[i].info))
+        if (!tells_of_waking(&sent[i].info) && !ends_program(&sent[i], deliverable))
             copy_octets(&sent[kept++], &sent[i], sizeof *sent);
     table(SECTION_SIGNALS)->used = kept * sizeof *sent;
 }
@@ -164,17 +189,10 @@ void signals_add_missed(uint32_t thread, const siginfo_t *info)
     sent->info = *info;
 }
 
-/* It has ended the program once, and would end each restart too. */
-static bool has_ended_program(const struct sent_signal *sent)
-{
-    return is_request_to_end((int)sent->number) && is_from_outside(&sent->info);
-}
-
 void signals_restore(uint32_t process, uint32_t thread)
 {
     const struct sent_signal *sent = PLAN_AT(SECTION_SIGNALS, struct sent_signal);
     for (uint64_t i = 0; i < PLAN_COUNT(SECTION_SIGNALS, struct sent_signal); i++)
-        if ((sent[i].thread == thread || (sent[i].thread == SENT_TO_PROCESS && thread == process)) &&
-            !has_ended_program(&sent[i]))
+        if (sent[i].thread == thread || (sent[i].thread == SENT_TO_PROCESS && thread == process))
             signal_deliver(&sent[i], process);
 }

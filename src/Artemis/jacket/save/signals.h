@@ -17,6 +17,8 @@ struct sent_signal {
 
 /* Forgets what the checkpoint before had; before anybody stands. */
 void signals_begin(void);
+/* Each thread as it pauses, with the mask that the program has given it. */
+void signals_note_mask(uint64_t blocked);
 /* Each thread but the leader, for itself, with all signals blocked. */
 void signals_save_own(uint32_t thread);
 /* The leader, when all stand: what was sent to it, and to the process. */

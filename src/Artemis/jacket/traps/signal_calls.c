@@ -5,7 +5,7 @@
 #include "reserved_signals.h"
 #include "wire.h"
 
-/* The program's handlers for the requests to end. */
+/* The program's handlers for the signals of ends_from_outside. */
 static uint64_t programs[SIGTERM + 1];
 
 static void note_and_run(int number, siginfo_t *info, void *context)
@@ -42,9 +42,9 @@ static long set_action(struct call *call)
     }
     struct signal_action action = wanted ? *wanted : (struct signal_action){0};
     struct signal_action *old = (struct signal_action *)a[2];
-    uint64_t before = is_request_to_end((int)a[0]) ? programs[a[0]] : 0;
+    uint64_t before = ends_from_outside((int)a[0]) ? programs[a[0]] : 0;
     action.mask &= ~reserved_signals();
-    if (is_request_to_end((int)a[0]) && action.handler > (uint64_t)SIG_IGN && (action.flags & SA_SIGINFO)) {
+    if (ends_from_outside((int)a[0]) && action.handler > (uint64_t)SIG_IGN && (action.flags & SA_SIGINFO)) {
         programs[a[0]] = action.handler;
         action.handler = (uint64_t)note_and_run;
         action.mask |= 1ULL << (JACKET_SIGNAL - 1U);

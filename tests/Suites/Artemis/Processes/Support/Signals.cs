@@ -6,6 +6,8 @@ namespace Ccr.Artemis.Processes.Support;
 internal static partial class Signals
 {
     internal const int Interrupt = 2;
+    internal const int Continue = 18;
+    internal const int Stop = 19;
     internal const int Kill = 9;
     internal const int User1 = 10;
     internal const int Terminate = 15;
