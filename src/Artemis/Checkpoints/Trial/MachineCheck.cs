@@ -6,12 +6,12 @@ namespace Ccr.Artemis;
 /// </summary>
 internal sealed class MachineCheck
 {
-    private const int MayRead = 4;
     private const int CheckpointInodes = 32;
     private const int Fifo = 0x1000, Folder = 0x4000, Plain = 0x8000, Socket = 0xC000;
 
     private readonly List<Need> _needs;
     private readonly HashSet<string> _closed; // a restart moves aside whatever else has these paths
+    private readonly HashSet<string> _foreign; // a restart leaves these files alone
     private readonly string[] _required;
     private readonly FileManifest _manifest;
     private readonly IReadOnlyList<string> _directories;
@@ -42,6 +42,11 @@ internal sealed class MachineCheck
             .. named.Sockets.Select(path => new Need(path, Socket)),
         ];
 
+        _foreign =
+        [
+            .. image.Files.Values.Where(file => file is { IsOrdinary: true, Version.Capture: 0 })
+                .Where(FileRestore.IsForeignAndUnchanged).Select(file => file.Version.Path),
+        ];
         _closed = [.. image.Files.Values.Where(file => file.Version.Capture == 0).Select(file => file.Version.Path)];
         HashSet<FileStamp> packed = [.. manifest.Files.Select(file => file.Stamp)];
         _required =
@@ -66,7 +71,8 @@ internal sealed class MachineCheck
     private static string? Denied(string path, int access, string what) =>
         Libc.faccessat(Libc.AtFdCwd, path, access, Libc.AtEffectiveUser) == 0
             ? null
-            : Libc.Error($"A restart could not {what}", Libc.LastError).Message;
+            : Libc.Error($"A restart could not {what}", Libc.LastError).Message
+                + " Give the program's user that permission.";
 
     private static string NearestAbove(string path)
     {
@@ -120,11 +126,11 @@ internal sealed class MachineCheck
             OfMissing(need.Path, SystemPaths.ParentOf(need.Path)),
         _ when there.Kind != need.Kind => $"A restart needs the path '{need.Path}', where another kind of file is.",
         Folder when _directories.Contains(need.Path) && !FileRestore.IsOwnAndReadOnly(need.Path) =>
-            Denied(need.Path, MayRead | Libc.MayWrite | Libc.MayExecute, $"write in '{need.Path}'"),
+            Denied(need.Path, Libc.MayRead | Libc.MayWrite | Libc.MayExecute, $"write in '{need.Path}'"),
         Folder => Denied(need.Path, Libc.MayExecute, $"enter '{need.Path}'"),
         Socket => OfMissing(need.Path, SystemPaths.ParentOf(need.Path)),
-        Plain when FileRestore.IsOwnAndReadOnly(need.Path) => null,
-        _ => Denied(need.Path, MayRead | Libc.MayWrite, $"write '{need.Path}'"),
+        Plain when FileRestore.IsOwnAndReadOnly(need.Path) || _foreign.Contains(need.Path) => null,
+        _ => Denied(need.Path, Libc.MayRead | Libc.MayWrite, $"write '{need.Path}'"),
     };
 
     private string? OfMissing(string path, string above) =>

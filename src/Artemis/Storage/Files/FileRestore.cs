@@ -32,6 +32,11 @@ internal static class FileRestore
             }
 
             long? written = version.Capture > 0 ? writtenNs?[version.Capture - 1] : null;
+            if (version.Capture == 0 && IsForeignAndUnchanged(file))
+            {
+                continue;
+            }
+
             One(file, segments, path, written, standby?.TryPlace(file), CancellationToken.None);
             if (version is { Capture: > 0, Flags: var flags } && !flags.HasFlag(CaptureFlags.Unlinked)
                 && needsFlush?.Invoke(path) == true)
@@ -56,6 +61,12 @@ internal static class FileRestore
     /// <summary>A restart makes such a file writable for a moment.</summary>
     internal static bool IsOwnAndReadOnly(string path) => FileStat.Behind(path) is { } file
         && file.Owner == Libc.geteuid() && (file.Mode & (int)UnixFileMode.UserWrite) == 0;
+
+    /// <summary>A file that this user may not write needs no restore while it has the checkpoint's content.</summary>
+    internal static bool IsForeignAndUnchanged(FileImage image) =>
+        image.Version is var version && !NamedFiles.Permits(version.Path, Libc.MayWrite)
+        && !IsOwnAndReadOnly(version.Path) && NamedFiles.Permits(version.Path, Libc.MayRead)
+        && FileState.Under(version.Path)?.Size == version.Size && FirstDifference(image) == version.Size;
 
     /// <summary>The offset of the first block in which the file at its path differs, or else the saved size.</summary>
     internal static long FirstDifference(FileImage image)

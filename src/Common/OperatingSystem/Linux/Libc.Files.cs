@@ -18,6 +18,7 @@ internal static partial class Libc
     internal const int AtEffectiveUser = 0x200;
     internal const int AtEmptyPath = 0x1000;
     internal const int MayExecute = 1;
+    internal const int MayRead = 4;
     internal const int MayWrite = 2;
     internal const uint RenameNoReplace = 1;
     internal const int StatxOctets = 256;
