@@ -1,3 +1,4 @@
+using Ccr.Artemis.Checkpoints.Status;
 using Ccr.Client;
 using Microsoft.Extensions.Logging;
 
@@ -51,8 +52,8 @@ internal sealed partial class PrimaryChecks(
         bool mayHaveClient = server.Options.Folder.Records("from-").Any() && taker.LastHead is { } head
             && ProcessResources.AllOf(head).Any(process => process.Descriptors.Any(one => one.IsOutsideUnixStream));
         status = new UncoveredWrites(server.Options.Folder, Settings, mayHaveClient).AddTo(_settings.AddTo(status));
-        if (!_hasToldOfDoor && !Settings.HasOwnNetwork
-            && status.Problems.FirstOrDefault(one => one.Kind == StatusProblem.UncoveredSocket) is { } outside)
+        if (!_hasToldOfDoor && status.Has(StatusProblem.UncoveredSocket)
+            && new OutsideConnections(server.Options.Folder, Settings).Obstacle is { } outside)
         {
             _hasToldOfDoor = true;
             DoorMissing(server.Options.Events, outside.Text);

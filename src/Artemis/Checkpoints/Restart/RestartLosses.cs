@@ -40,8 +40,8 @@ internal sealed class RestartLosses(CheckpointServerOptions options, RestartRequ
         }
 
         // 'restart' is an operator's decision for this one crash, and gets the warning. 'up' decides by itself.
-        string[] repeated = request is not { WasStopped: true, At: null } && !options.Settings.HasOwnNetwork
-            && new OutsideConnections(folder, options.Settings).Problem is { } outside ? [outside.Text] : [];
+        string[] repeated = request is not { WasStopped: true, At: null }
+            && new OutsideConnections(folder, options.Settings).Obstacle is { } outside ? [outside.Text] : [];
         Require(options.Settings.OwnOptions is null ? losses : [.. losses, .. repeated], "Nothing was modified.");
         losses.AddRange(repeated);
         losses.ForEach(loss => request.Notices.Tell($"Warning: {loss}"));

@@ -17,7 +17,7 @@ internal sealed class OutsideConnections
 
     private readonly HashSet<string> _bypassing = [], _others = [];
     private readonly SortedSet<string> _doors = new(StringComparer.Ordinal);
-    private readonly bool _hasUdp;
+    private readonly bool _hasUdp, _hasCalledOut;
 
     /// <param name="folder">The group.</param>
     /// <param name="settings">Its settings.</param>
@@ -40,6 +40,7 @@ internal sealed class OutsideConnections
                 bool isCurrent = isOutbound || mayHaveClient || !settings.HasOwnNetwork
                     || FileClock.NowNs - FileState.Under(link)?.WrittenNs < RecentNs;
                 (isCurrent && !isCcr ? _bypassing : _others).Add(name);
+                _hasCalledOut |= isOutbound && !isCcr;
             }
         }
 
@@ -55,10 +56,14 @@ internal sealed class OutsideConnections
                 ? $"The program bypasses its doors through {UncoveredPaths.Quoted(_bypassing)}. "
                 : $"The program talks to the outside without a door, through {UncoveredPaths.Quoted(_bypassing)}. ")
             + $"A restart would repeat or undo what it has sent there. {Remedy()}");
+        Obstacle = settings.HasOwnNetwork && !_hasCalledOut ? null : Problem;
     }
 
     /// <summary>Null if there are none that count.</summary>
     internal StatusProblem? Problem { get; }
+
+    /// <summary>The problem, unless it is only an operator's client of a group with a door.</summary>
+    internal StatusProblem? Obstacle { get; }
 
     internal string? Note => _others.Count == 0
         ? null

@@ -56,6 +56,24 @@ public sealed class MissingDoorTests : IAsyncLifetime
         await IsRefusedAsync($"--door p:{Port}=127.0.0.1:{Port}");
     }
 
+    [Fact]
+    public async Task So_does_a_Unix_socket_that_bypasses_the_doors()
+    {
+        using Socket outside = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        outside.Bind(new UnixDomainSocketEndPoint(_service.PathOf("bank")));
+        outside.Listen();
+        NamedFiles.SetRights(_service.PathOf("bank"), 0x1FF);
+        await _service.StartAsync("""
+            def pay(): socket.socket(socket.AF_UNIX).connect("bank")
+            serve(listen())
+            """);
+        await _service.UntilProtectedAsync();
+
+        await _service.AskAsync("pay");
+
+        await IsRefusedAsync("bypasses its doors");
+    }
+
     private async Task IsRefusedAsync(string door)
     {
         await _service.Doored.UntilAsync(() => _service.Count(door) > 0, "it names the door");
