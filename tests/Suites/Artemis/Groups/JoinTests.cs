@@ -131,7 +131,8 @@ public sealed class JoinTests : IAsyncLifetime
 
     private TestProcess Shell(string line)
     {
-        TestCommand shell = ArtemisCommand.In(_work.Folder, "/bin/sh", "-c", "umask 0; " + line);
+        // A restart would have to restore the test's log file, if the program had it as its standard error.
+        TestCommand shell = ArtemisCommand.In(_work.Folder, "/bin/sh", "-c", "umask 0; exec 2>/dev/null; " + line);
         shell.Environment["PATH"] = "/usr/bin:/bin";
         return (shell with { Pipes = Pipes.Input }).Start();
     }

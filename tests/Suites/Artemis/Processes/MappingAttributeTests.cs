@@ -105,7 +105,7 @@ public sealed class MappingAttributeTests
                 {{change}}; ctypes.memset(at, 7, 1)
                 action[0] = handler; call(SIGACTION, JACKETS, ctypes.addressof(action), 0, 8)
             signal.signal(signal.SIGUSR1, change_before_pause)
-            """);
+            """, python: $"env LD_PRELOAD={Library} python3"); // a plugin's calls would be trapped
         await script.Program.TakeAsync();
         _ = Signals.Send(script.Program.Pid, 10);
         await Until.TrueAsync(() => Directory.Exists(script.PathOf("waits")), "it waits for the signal");

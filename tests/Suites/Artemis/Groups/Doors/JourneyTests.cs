@@ -37,7 +37,7 @@ public sealed class JourneyTests : IAsyncLifetime
     [Needs($"node {Caddy} {Ledgers.ValkeyProgram}")]
     public Task Caddy_Node_and_Valkey() => TravelAsync(
         $"""
-        {Ledgers.Valkey}
+        {Ledgers.Valkey()}
         {Ledgers.Node} 8000 valkey &
         {Ledgers.AwaitPort(8000)}
         exec {Proxy}
@@ -89,6 +89,9 @@ public sealed class JourneyTests : IAsyncLifetime
                 grep -sq ':1F90 0*:0000 0A' /proc/$id/net/tcp{,6} && exit; sleep 0.2
             done; exit 1
             """);
+
+        // The first checkpoint can hold a response for longer than Node.js keeps its connection alive.
+        Assert.True(await tokyo.ArtemisAsync("status", "--wait", "3min") == 0, _cluster.Said);
         _customers = new Customers(_cluster.World.Entry, _cluster.Address, Cluster.Port, CustomerCount, 1);
         await IsProtectedAsync(tokyo);
         foreach (string tier in tiers)
@@ -97,7 +100,7 @@ public sealed class JourneyTests : IAsyncLifetime
             await IsProtectedAsync(tokyo);
         }
 
-        Assert.Empty(_customers.Unknown);
+        Assert.True(_customers.Unknown.Length == 0, $"{string.Join(", ", _customers.Unknown)}\n{_cluster.Said}");
         await tokyo.UnplugAsync();
         await tokyo.PowerOffAsync();
         await ServesAsync();

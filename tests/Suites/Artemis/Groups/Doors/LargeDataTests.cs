@@ -28,8 +28,8 @@ public sealed class LargeDataTests
     [Fact]
     [Needs($"node {Ledgers.ValkeyProgram}")]
     public Task Valkey() => ReadsLittleAsync(
-        $"{Shell.Line("/usr/bin/python3", Ledgers.PathOf("valkey_file.py"))} {FileMiB}; {Ledgers.Valkey}; "
-        + $"exec {Ledgers.Node} 8080 valkey",
+        $"{Shell.Line("/usr/bin/python3", Ledgers.PathOf("valkey_file.py"))} {FileMiB}; "
+        + $"{Ledgers.Valkey("--auto-aof-rewrite-percentage 0")}; exec {Ledgers.Node} 8080 valkey",
         "appendonlydir/appendonly.aof.1.incr.aof", "orders/one");
 
     private static async Task ReadsLittleAsync(string script, string file, params string[] paths)

@@ -18,8 +18,8 @@ internal static class Ledgers
         Shell.Line(ThisBuild.Dotnet, PathOf("Ccr.Ledgers.dll"), "--Logging:LogLevel:Default=Warning");
 
     /// <summary>It starts the server in the background, and waits until that has loaded its file.</summary>
-    internal static string Valkey =>
-        $"{Shell.Line(Prerequisites.Find(ValkeyProgram))} --appendonly yes --loglevel warning & "
+    internal static string Valkey(string options = "") =>
+        $"{Shell.Line(Prerequisites.Find(ValkeyProgram))} --appendonly yes --loglevel warning {options} & "
         + $"until [ \"$({Shell.Line(Prerequisites.Find(ValkeyProgram)[..^"server".Length] + "cli")} ping 2>&1)\" "
         + "= PONG ]; do sleep 0.2; done";
 
