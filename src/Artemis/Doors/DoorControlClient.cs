@@ -64,6 +64,10 @@ internal sealed class DoorControlClient : IDisposable
         }
     }
 
+    /// <summary>Null if no door runs. The connection is only for questions.</summary>
+    internal static DoorControlClient? TryReach(GroupFolder folder) =>
+        TryConnect(folder) is { } socket ? new DoorControlClient(socket, static _ => { }) : null;
+
     /// <exception cref="IOException">It is refused, or the door is gone.</exception>
     internal async Task<DoorMessage> AskAsync(DoorMessage message, CancellationToken cancellation)
     {

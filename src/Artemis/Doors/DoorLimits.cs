@@ -34,7 +34,7 @@ internal static class DoorLimits
     internal static readonly TimeSpan Linger = TimeSpan.FromSeconds(5);
 
     /// <summary>How long a restart waits for the rest of what the killed program had written.</summary>
-    internal static readonly TimeSpan DrainTimeout = TimeSpan.FromMilliseconds(200);
+    internal static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>How long a checkpoint server waits for a door to start, and for each response.</summary>
     internal static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(30);

@@ -63,6 +63,9 @@ internal enum DoorMessageKind
 
     /// <summary>Has the program written to any connection? Answered with 1 or 0.</summary>
     HasOutput,
+
+    /// <summary>The program keeps crashing: reset all connections, and keep accepting new ones.</summary>
+    DropInput,
 }
 
 /// <summary>One packet on door.sock: the name of its kind, a space, and a text.</summary>

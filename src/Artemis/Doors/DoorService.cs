@@ -182,6 +182,9 @@ internal sealed class DoorService : IDisposable
             case DoorMessageKind.Abort:
                 Reset(_connections.All.Where(one => one is { Door.LeadsIn: true, Stream.Holds: true }));
                 break;
+            case DoorMessageKind.DropInput:
+                ResetAll();
+                break;
             case DoorMessageKind.Switchover:
                 _listeners.StopAnnouncing();
                 break;

@@ -70,7 +70,7 @@ public sealed class CheckpointServer : IAsyncDisposable
             empty => checks.Run(empty, _trials?.Report) with { IsSwitchingOver = _backup?.IsSwitchingOver == true },
             own => _backup?.WithBackup(own) ?? own);
         _jackets.ReconnectSurvivor();
-        _scheduling = Task.Run(() => scheduler.RunAsync(_pipeline, _stopping.Token));
+        _scheduling = Task.Run(() => scheduler.RunAsync(_pipeline, new(Options, _store, _jackets), _stopping.Token));
         _watching = _watch?.RunAsync(_stopping.Token) ?? Task.CompletedTask;
         _backup?.Start(
             () => _jackets.Runs, () => scheduler.Trying, () => _status.Own,

@@ -1,4 +1,5 @@
 using Ccr.Artemis.Checkpoints.Processes;
+using Ccr.Artemis.Checkpoints.Server;
 using Ccr.Artemis.Storage;
 using Ccr.Common.Time;
 using Microsoft.Extensions.Logging;
@@ -24,6 +25,7 @@ internal sealed partial class CrashLoop(GroupFolder folder, ILogger logger, Time
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
 
     private (long At, long Number, int Crashes) _launch;
+    private long? _earlier;
 
     internal bool IsDetected => folder.Crashes >= GroupFolder.CrashesMax;
 
@@ -71,16 +73,34 @@ internal sealed partial class CrashLoop(GroupFolder folder, ILogger logger, Time
         folder.Crashes = crashes;
         if (crashes == CrashesBeforeReset)
         {
+            _earlier = QuietCheckpoints.EarliestOf(folder);
             await DropInputAsync(crashes).ConfigureAwait(false);
         }
     }
 
+    /// <summary>The checkpoint for the next restart, if the last one may have the cause of the crashes.</summary>
+    internal long? TakeEarlierCheckpoint()
+    {
+        (long? earlier, _earlier) = (_earlier, null);
+        return earlier;
+    }
+
+    /// <summary>Resets the door's connections. New clients are still accepted, and wait for the restart.</summary>
     internal async Task DropInputAsync(int crashes)
     {
-        if (folder.Door is not null)
+        if (folder.Door is null)
         {
-            CrashInputDropped(logger, crashes);
-            await EndDoorAsync().ConfigureAwait(false);
+            return;
+        }
+
+        CrashInputDropped(logger, crashes);
+        using CancellationTokenSource timeout = new(DoorLimits.AnswerTimeout, time);
+        using DoorControlClient? door = DoorControlClient.TryReach(folder);
+        Task asking = door?.AskAsync(new(DoorMessageKind.DropInput), timeout.Token) ?? Task.CompletedTask;
+        await asking.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (door is null || !asking.IsCompletedSuccessfully)
+        {
+            await EndDoorAsync().ConfigureAwait(false); // a door of an earlier release rejects the message
         }
     }
 
@@ -90,6 +110,12 @@ internal sealed partial class CrashLoop(GroupFolder folder, ILogger logger, Time
         CrashLoopStopped(logger, GroupStatus.KeepsCrashing(folder));
         return EndDoorAsync();
     }
+
+    /// <summary>The crashes have come too often, though not in a row.</summary>
+    internal void GiveUpAfter(TimeSpan period) => CrashLoopStopped(
+        logger,
+        $"The program crashed {GroupFolder.CrashesMax} times within {period.TotalSeconds:F0} s, so 'up' exits. "
+        + "Remove the cause, and run 'up' again.");
 
     /// <summary>A program keeps crashing, so its connections were reset.</summary>
     /// <remarks>Look for a request that crashes it. Do not delete its checkpoints.</remarks>

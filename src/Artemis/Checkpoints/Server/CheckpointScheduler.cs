@@ -59,7 +59,7 @@ internal sealed class CheckpointScheduler(
         }
     }
 
-    internal async Task RunAsync(CheckpointPipeline pipeline, CancellationToken cancellation)
+    internal async Task RunAsync(CheckpointPipeline pipeline, QuietCheckpoints quiet, CancellationToken cancellation)
     {
         int everyMs = options.Settings.PeriodMs > 0 ? options.Settings.PeriodMs : Timeout.Infinite;
         IdleCheck? idle = options.Settings is { IsService: false, EveryMs: > 0 } ? null : new(options, taker);
@@ -77,11 +77,12 @@ internal sealed class CheckpointScheduler(
                 {
                     await TakeUntilCommittedAsync(pipeline, cancellation).ConfigureAwait(false);
                 }
-                else if (jackets.Runs && options.Time.GetUtcNow() >= next && idle?.IsIdle() != true)
+                else if (jackets.Runs && options.Time.GetUtcNow() >= next && !quiet.MustWait && idle?.IsIdle() != true)
                 {
                     idle?.Begin();
                     if (await TakeOneAsync(pipeline, cancellation).ConfigureAwait(false) && idle is not null)
                     {
+                        quiet.Note(_last!.Value.Taken.Number);
                         await idle.SettleAsync(wanted.Signaled, cancellation).ConfigureAwait(false);
                     }
 

@@ -56,6 +56,9 @@ internal sealed class JacketListener : IAsyncDisposable
     /// <summary>True while a checkpoint can be asked of the program, or of the processes that it has left.</summary>
     internal bool Runs => Member is not null || HasLeftOthers;
 
+    /// <summary>The timestamp of this server's restart of the program, or null.</summary>
+    internal long? RestoredAt { get; private set; }
+
     private bool HasLeftOthers => Volatile.Read(ref _restore) is null && _options.Folder is { First: null, Init: > 0 };
 
     /// <summary>Completes when a program is connected.</summary>
@@ -229,6 +232,7 @@ internal sealed class JacketListener : IAsyncDisposable
             return;
         }
 
+        RestoredAt = _options.Time.GetTimestamp();
         _store.Continue(restore.IsEdited ? null : restore.Image);
         if (restore.BySlot.TryGetValue(MemberHead.FirstSlot, out JacketConnection? first))
         {

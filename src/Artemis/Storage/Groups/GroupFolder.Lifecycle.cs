@@ -25,6 +25,9 @@ public sealed partial class GroupFolder
 
     internal string ControlSocket => In("control.sock");
 
+    /// <summary>Names the last checkpoints, if they have released nothing.</summary>
+    internal string QuietFile => In("quiet");
+
     /// <summary>Null while the program runs, and after a crash.</summary>
     internal ProgramEnd? LastEnd
     {

@@ -150,6 +150,7 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
 
             if (crashes.Count >= GroupFolder.CrashesMax)
             {
+                service.CrashLoop.GiveUpAfter(CrashPeriod);
                 await (plan.Step == ServiceStep.Run ? service.CrashLoop.EndDoorAsync() : Task.CompletedTask);
                 return lastCrash!.Value;
             }
@@ -211,6 +212,7 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
         ParseResult parse, ServicePlan plan, ArtemisBackupCommand.Backup backup, CancellationToken cancellation)
     {
         GroupFolder folder = backup.Folder;
+        long? earlier = options.Service!.CrashLoop.TakeEarlierCheckpoint();
         try
         {
             switch (plan.Step)
@@ -220,7 +222,7 @@ internal sealed class ArtemisUpCommand(ArtemisOptions options)
                 case ServiceStep.Restart:
                     return await ArtemisRunCommands.GoOnAsync(
                         options, parse, folder, ForRestart(folder, plan.Settings),
-                        new(AcceptsLoss: parse.GetValue(_acceptLoss)), cancellation);
+                        new(earlier, AcceptsLoss: parse.GetValue(_acceptLoss)), cancellation);
                 default:
                     await ResolveInDoubtAsync(folder, plan.Settings, cancellation);
                     ArtemisRunCommands.RefuseOccupied(folder, anew: true);

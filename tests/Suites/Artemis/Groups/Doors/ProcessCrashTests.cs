@@ -7,13 +7,13 @@ namespace Ccr.Artemis.Tests.Groups.Doors;
 [Trait("Category", "Long")]
 public sealed class ProcessCrashTests : IAsyncLifetime
 {
-    private const int Quit = 3, Fault = 11;
+    private const int Quit = 3, Abort = 6, User1 = 10, Fault = 11;
     private const string Single = "serve(listen())";
     private const string Worker = "listener = listen(); supervise(lambda: serve(listener))";
 
     /// <summary>It refuses all requests during its shutdown, which is long enough for a checkpoint.</summary>
     private const string Graceful = """
-        for one in 3, 15: signal.signal(one, lambda *_: (words.clear(), time.sleep(3), os._exit(0)))
+        for one in 3, 6, 15: signal.signal(one, lambda *_: (words.clear(), time.sleep(3), os._exit(0)))
         serve(listen())
         """;
 
@@ -29,6 +29,7 @@ public sealed class ProcessCrashTests : IAsyncLifetime
     [InlineData(Single, "$SERVER | cat", Signals.Kill)]
     [InlineData(Worker, "exec $SERVER", Signals.Kill)]
     [InlineData(Graceful, "exec $SERVER", Signals.Terminate)]
+    [InlineData(Graceful, "exec $SERVER", Abort)]
     [InlineData(Graceful, "$SERVER & exec sleep 600", Quit)]
     public async Task A_signal_from_outside_takes_the_group_back(string code, string script, int signal)
     {
@@ -51,10 +52,59 @@ public sealed class ProcessCrashTests : IAsyncLifetime
         await _service.StartAsync($"def poison(): os._exit({exitCode})\n{code}", script);
         Assert.Equal("a", await _service.AskAsync("a"));
 
+        int? door = _service.Folder.Door;
         await Assert.ThrowsAsync<IOException>(() => _service.AskAsync("poison"));
 
-        int crashes = exitCode == 0 ? 4 : 2;
-        await _service.Doored.UntilAsync(() => _service.Restarts >= crashes, "it is resumed without the request");
+        Assert.Equal("a b", await _service.AskAsync("b")); // it waits at the door for the restart
+        Assert.Equal(door, _service.Folder.Door);
+    }
+
+    /// <summary>The jacket blocks all signals during a pause, so a checkpoint finds them pending.</summary>
+    [Theory]
+    [InlineData(Abort)]
+    [InlineData(User1)]
+    public async Task A_fatal_signal_during_a_pause_is_in_no_checkpoint(int signal)
+    {
+        await _service.StartAsync(Single);
+        Assert.Equal("a", await _service.AskAsync("a"));
+        (int pid, int door) = (_service.Folder.First!.Value, _service.Folder.Door!.Value);
+        Assert.Equal(0, Signals.Send(door, Signals.Stop)); // the next pause waits for the door
+        Task<int> checkpoint = _service.Doored.CcrctlAsync("checkpoint", "p");
+        await _service.Doored.UntilAsync(
+            () => ProcessStatus.OfLiving(pid)?["SigBlk"].StartsWith("fff", StringComparison.Ordinal) == true,
+            "the program is paused");
+
+        Assert.Equal(0, Signals.Send(pid, signal));
+        Assert.Equal(0, Signals.Send(door, Signals.Continue));
+        await checkpoint;
+
+        Assert.Equal("a b", await _service.AskAsync("b"));
+    }
+
+    [Fact]
+    public async Task A_periodic_checkpoint_of_a_failing_program_is_passed_over()
+    {
+        await _service.StartAsync([.. _service.Door, "--every", "3s"], """
+            def fail():
+                while not os.path.exists("trouble"): time.sleep(0.02)
+                print("fails", flush=True)
+                while not os.path.exists("end"): time.sleep(0.02)
+                os._exit(1)
+            threading.Thread(target=fail).start()
+            serve(listen())
+            """);
+        Assert.Equal("a", await _service.AskAsync("a"));
+        long good = _service.Doored.Newest;
+        await _service.Doored.UntilAsync(() => _service.Doored.Newest > good, "a periodic checkpoint has committed");
+        good = _service.Doored.Newest;
+        _service.Doored.Work.Write("trouble", "");
+        await _service.Doored.UntilAsync(
+            () => _service.Count("fails") == 1 && _service.Doored.Newest > good, "a checkpoint has the failure");
+
+        File.Delete(_service.PathOf("trouble"));
+        _service.Doored.Work.Write("end", "");
+
+        await _service.Doored.UntilAsync(() => _service.Restarts == 4, "it has crashed four times");
         Assert.Equal("a b", await _service.AskAsync("b"));
     }
 
@@ -123,6 +173,21 @@ public sealed class ProcessCrashTests : IAsyncLifetime
 
         Assert.Equal(0, await _service.Doored.Serving.WaitAsync(Doored.Patience));
         Assert.Equal(1, _service.Count("the result"));
+    }
+
+    [Fact]
+    [Needs("root")]
+    public async Task An_unchanged_file_of_another_user_blocks_no_restart()
+    {
+        await File.WriteAllTextAsync(_service.PathOf("README"), new string('x', 100_000));
+        NamedFiles.SetRights(_service.PathOf("README"), 0b110_100_100);
+        await _service.StartAsync([.. _service.Door, "--files", "."], Single);
+        Assert.Equal("a", await _service.AskAsync("a"));
+        await _service.UntilProtectedAsync();
+
+        await _service.SignalServerAsync(Signals.Kill);
+
+        Assert.Equal("a b", await _service.AskAsync("b"));
     }
 
     [Fact]
