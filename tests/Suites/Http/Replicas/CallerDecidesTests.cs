@@ -1,7 +1,12 @@
 using System.Globalization;
 using Ccr.Client;
 using Ccr.Databases.Testing;
+using Ccr.Grpc;
 using Dapper;
+using Grpc.AspNetCore.Server.Model;
+using Grpc.Core;
+using Grpc.Core.Interceptors;
+using Grpc.Net.Client;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -67,6 +72,38 @@ public sealed class CallerDecidesTests(World world, ITestOutputHelper output) : 
         await Assert.ThrowsAsync<CcrRolledBackException>(() => CallAsync("add", row, $"INSERT INTO t VALUES ({row})"));
 
         await ExpectAsync(row, 0, 0);
+    }
+
+    [Fact]
+    public async Task It_decides_a_gRPC_call_too()
+    {
+        (string web, string grpc) = ($"http://127.0.0.1:{KeptPort.Take()}", $"http://127.0.0.1:{KeptPort.Take()}");
+        GrpcService words = new();
+        WebApplication service = await StartServiceAsync(
+            settings:
+            [
+                $"--Kestrel:Endpoints:Web:Url={web}", $"--Kestrel:Endpoints:Grpc:Url={grpc}",
+                "--Kestrel:Endpoints:Grpc:Protocols=Http2",
+            ],
+            add: builder => builder.Services.AddSingleton(words)
+                .AddSingleton<IServiceMethodProvider<GrpcService>>(words).AddGrpc().AddCcrInterceptor(),
+            map: app => app.MapGrpcService<GrpcService>());
+        words.Work = async (word, _) =>
+        {
+            await InsertAsync(CcrOf(service), int.Parse(word, CultureInfo.InvariantCulture));
+            return word;
+        };
+        CcrRuntime ccr = CcrOf(await StartCallerAsync(new Uri(web)));
+        using GrpcChannel channel = GrpcChannel.ForAddress(grpc);
+        int row = 0;
+
+        await UntilDecidedAsync(() => ccr.RunAsync(async _ =>
+        {
+            await InsertAsync(ccr, row = NewRow());
+            await channel.Intercept(new CcrClientInterceptor("depot")).CallAsync(MethodType.Unary, $"{row}");
+        }));
+
+        await ExpectAsync(row, 1, 1);
     }
 
     [Fact]
