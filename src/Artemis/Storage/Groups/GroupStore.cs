@@ -144,6 +144,7 @@ internal sealed partial class GroupStore : IDisposable
         {
             bool isBuffered = BuffersSegments && checkpoint.BytesMax <= HalfBytes / 2;
             using SegmentDraft draft = Segments.Begin(room, isBuffered ? _lastBufferBytes : 0);
+            draft.SharesBodies = Segments.IsWorthSearching(checkpoint.BytesMax);
             CheckpointImage? before = checkpoint.IsFull ? null : checkpoint.Before ?? Live;
             checkpoint.Fill(draft, before);
             long previous = before?.Number ?? 0;

@@ -58,6 +58,9 @@ internal sealed class SegmentDraft : IDisposable
     /// <summary>The most bytes that the bodies may have.</summary>
     internal long LengthMax { get; init; } = long.MaxValue;
 
+    /// <summary>Whether a page may refer to a body with the same content in any other segment.</summary>
+    internal bool SharesBodies { get; set; } = true;
+
     /// <summary>The bodies that were new, not met before anywhere.</summary>
     internal IReadOnlyDictionary<UInt128, PagePlace> Fresh => _fresh;
 
@@ -186,7 +189,7 @@ internal sealed class SegmentDraft : IDisposable
             return null;
         }
 
-        if ((_fresh.TryGetValue(hash, out PagePlace place) || _store.TryFind(hash, out place))
+        if ((_fresh.TryGetValue(hash, out PagePlace place) || (SharesBodies && _store.TryFind(hash, out place)))
             && Holds(place, page, ref run))
         {
             return new PageEntry(address, hash, place);

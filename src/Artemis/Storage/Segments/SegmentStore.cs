@@ -165,6 +165,12 @@ internal sealed class SegmentStore : IDisposable
         }
     }
 
+    /// <summary>
+    /// The first search reads the tables of all segments, while clients wait for the first checkpoint after a restart.
+    /// That pays only for a checkpoint that is not much smaller than the store.
+    /// </summary>
+    internal bool IsWorthSearching(long bytes) => _index is not null || bytes >= BytesOnDisk / 64;
+
     internal bool TryFind(UInt128 hash, out PagePlace place)
     {
         lock (_lock)
