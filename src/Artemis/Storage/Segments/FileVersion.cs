@@ -12,6 +12,8 @@ internal readonly record struct FileKey(ulong Device, ulong Inode);
 /// </summary>
 internal sealed record FileVersion
 {
+    private const int UsualBytes = 256; // of the attributes and the path
+
     internal required FileKey Key { get; init; }
 
     internal required string Path { get; init; }
@@ -54,7 +56,7 @@ internal sealed record FileVersion
 
     internal static byte[] WriteAll(IReadOnlyList<FileVersion> versions)
     {
-        MemoryStream bytes = new();
+        MemoryStream bytes = new(versions.Sum(one => (one.Changed.Length * PageEntry.Bytes) + UsualBytes));
         using BinaryWriter writer = new(bytes, Encoding.UTF8);
         writer.Write(versions.Count);
         foreach (FileVersion version in versions)
@@ -75,9 +77,15 @@ internal sealed record FileVersion
         Flags = (CaptureFlags)reader.ReadUInt32(),
         Capture = reader.ReadInt32(),
         Path = FileNames.Read(reader.ReadBytes(reader.ReadInt32())),
-        Changed =
-            MemoryMarshal.Cast<byte, PageEntry>(reader.ReadBytes(reader.ReadInt32() * PageEntry.Bytes)).ToArray(),
+        Changed = ReadBlocks(reader),
     };
+
+    private static PageEntry[] ReadBlocks(BinaryReader reader)
+    {
+        PageEntry[] blocks = GC.AllocateUninitializedArray<PageEntry>(reader.ReadInt32());
+        reader.ReadExactly(MemoryMarshal.AsBytes(blocks.AsSpan()));
+        return blocks;
+    }
 
     private void Write(BinaryWriter writer)
     {
