@@ -61,7 +61,7 @@ internal sealed class DataSizeBenchmark : IBenchmark
                         () => large.MedianUsAsync(path, cancellation), () => small.MedianUsAsync(path, cancellation));
                 }
 
-                report.Add(figure.AtMost(Target));
+                report.Add(figure.AtMost(Target).RatioInRow(what));
             }
         }
     }

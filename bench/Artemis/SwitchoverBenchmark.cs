@@ -39,11 +39,13 @@ internal sealed class SwitchoverBenchmark : IBenchmark
             string.Create(CultureInfo.InvariantCulture, $"{Switchovers} switchovers: {waits.Min()} to {waits.Max()}"),
             null, $"{TargetMs} ms or less", waits.Max() <= TargetMs)
             .ValueInRow("Longest wait of the client in five switchovers"));
-        report.Add(Compared("the wait in each switchover", waits, "0.7.0", before).AtMost(0.5));
+        report.Add(Compared("the wait in each switchover", waits, "0.7.0", before).AtMost(0.5)
+            .RatioInRow("Wait of the client in a switchover, against 0.7.0"));
 
         report.Progress($"{Name}: with 1 GiB below --files");
         double[] withFile = await MeasureAsync(count: 3, fileMib: 1024, isOld: false, cancellation);
-        report.Add(Compared("the same with 1 GiB of unchanged files", withFile, "without files", waits).AtMost(1.5));
+        report.Add(Compared("the same with 1 GiB of unchanged files", withFile, "without files", waits).AtMost(1.5)
+            .RatioInRow("The same with 1 GiB of unchanged files, against none"));
     }
 
     private static PairedFigure Compared(string name, double[] waits, string baseline, double[] others)
