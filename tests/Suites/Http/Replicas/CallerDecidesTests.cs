@@ -1,6 +1,7 @@
 using System.Globalization;
 using Ccr.Client;
 using Ccr.Databases.Testing;
+using Ccr.Demo;
 using Ccr.Grpc;
 using Dapper;
 using Grpc.AspNetCore.Server.Model;
