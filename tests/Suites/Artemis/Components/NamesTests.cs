@@ -10,7 +10,7 @@ public sealed class NamesTests
     [Fact]
     public void The_messages_on_the_door_socket_keep_their_names() => Assert.Equal(
         "Open Run Restart Built Mark Commit Holds Switchover End Close Done Failed Waits Opened Closed Say Abort "
-        + "HasOutput",
+        + "HasOutput DropInput",
         string.Join(' ', Enum.GetNames<DoorMessageKind>()));
 
     [Fact]
