@@ -139,7 +139,7 @@ internal sealed class DoorService : IDisposable
                 _control.Tell(new DoorMessage(DoorMessageKind.Done, message.Kind switch
                 {
                     DoorMessageKind.Holds => _network.HoldsAnswers() ? 1 : 0,
-                    DoorMessageKind.Mark => _connections.All.Count(one => one.Stream.Holds),
+                    DoorMessageKind.Mark => _connections.All.Count(one => one.Stream.HasNews),
                     DoorMessageKind.HasOutput => _connections.All.Any(one => one.Stream.HasOutput) ? 1 : 0,
                     _ => 0,
                 }));

@@ -62,6 +62,9 @@ internal sealed class HeldStream(bool leadsIn)
     /// <summary>Some of the program's output may not be released yet.</summary>
     internal bool Holds => _output.End > _committed.Written;
 
+    /// <summary>The next commit tells the outside something: bytes, also those on their way here, or the end.</summary>
+    internal bool HasNews => Holds || Latest.Written > _committed.Written;
+
     /// <summary>The program has written something, which may still be on its way here.</summary>
     internal bool HasOutput => _output.End > 0 || IsBehind;
 

@@ -52,11 +52,15 @@ internal sealed partial class PrimaryChecks(
         bool mayHaveClient = server.Options.Folder.Records("from-").Any() && taker.LastHead is { } head
             && ProcessResources.AllOf(head).Any(process => process.Descriptors.Any(one => one.IsOutsideUnixStream));
         status = new UncoveredWrites(server.Options.Folder, Settings, mayHaveClient).AddTo(_settings.AddTo(status));
-        if (!_hasToldOfDoor && status.Has(StatusProblem.UncoveredSocket)
+        if (status.Has(StatusProblem.UncoveredSocket)
             && new OutsideConnections(server.Options.Folder, Settings).Obstacle is { } outside)
         {
-            _hasToldOfDoor = true;
-            DoorMissing(server.Options.Events, outside.Text);
+            status = status with { BypassesDoors = Settings.HasOwnNetwork };
+            if (!_hasToldOfDoor)
+            {
+                _hasToldOfDoor = true;
+                DoorMissing(server.Options.Events, outside.Text);
+            }
         }
 
         if (!status.Has(StatusProblem.Checkpoints))

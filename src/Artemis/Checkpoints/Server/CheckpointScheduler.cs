@@ -82,7 +82,7 @@ internal sealed class CheckpointScheduler(
                     idle?.Begin();
                     if (await TakeOneAsync(pipeline, cancellation).ConfigureAwait(false) && idle is not null)
                     {
-                        quiet.Note(_last!.Value.Taken.Number);
+                        quiet.Note(_last!.Value.Taken.Number, idle);
                         await idle.SettleAsync(wanted.Signaled, cancellation).ConfigureAwait(false);
                     }
 

@@ -40,9 +40,7 @@ internal sealed class IdleCheck(CheckpointServerOptions options, CheckpointTaker
         try
         {
             return options.Settings.OwnHost == 0 && _settled is not null && CpuTime() == _settled
-                && SignalsHandled() == _before.Signals && !MayHaveInput()
-                && DirectoryCapture.Inside(options.Settings.Files, options.Folder.GroupRoot)
-                    .TrueForAll(one => IsOlder(one.State.ChangedNs));
+                && SignalsHandled() == _before.Signals && !MayHaveData(_before.FileTimeNs);
         }
         catch (IOException)
         {
@@ -50,12 +48,19 @@ internal sealed class IdleCheck(CheckpointServerOptions options, CheckpointTaker
         }
     }
 
-    private bool IsOlder(long fileTimeNs) => FileClock.IsOver(fileTimeNs, _before.FileTimeNs);
+    /// <summary>Whether data may have come after a file time: by a Unix socket, a FIFO or below --files.</summary>
+    /// <exception cref="IOException">A directory cannot be read.</exception>
+    internal bool MayHaveData(long sinceNs)
+    {
+        return IsNew(OutsideConnections.LastClientNs(options.Folder))
+            || ProcessResources.AllOf(taker.LastHead!).SelectMany(process => process.Descriptors).Any(
+                one => one.IsOutsideUnixStream
+                    || (one.FifoPath is { } path && FileState.Behind(path) is { } fifo && IsNew(fifo.WrittenNs)))
+            || DirectoryCapture.Inside(options.Settings.Files, options.Folder.GroupRoot)
+                .Exists(one => IsNew(one.State.ChangedNs));
 
-    private bool MayHaveInput() => !IsOlder(OutsideConnections.LastClientNs(options.Folder))
-        || ProcessResources.AllOf(taker.LastHead!).SelectMany(process => process.Descriptors).Any(
-            one => one.IsOutsideUnixStream
-                || (one.FifoPath is { } path && FileState.Behind(path) is { } fifo && !IsOlder(fifo.WrittenNs)));
+        bool IsNew(long fileTimeNs) => !FileClock.IsOver(fileTimeNs, sinceNs);
+    }
 
     private ulong? SignalsHandled()
     {

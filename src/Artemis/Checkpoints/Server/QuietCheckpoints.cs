@@ -3,11 +3,14 @@ using Ccr.Artemis.Checkpoints.Processes;
 namespace Ccr.Artemis.Checkpoints.Server;
 
 /// <summary>
-/// Periodic checkpoints that have released nothing. One of them may have caught the program while it was failing, and
-/// 'up' can go back before them without undoing anything that anybody was told.
+/// Periodic checkpoints that have released nothing, and have taken in no data. One of them may have caught the program
+/// while it was failing, and 'up' can go back before them without undoing anything that anybody was told.
 /// </summary>
 internal sealed class QuietCheckpoints(CheckpointServerOptions options, GroupStore store, JacketListener jackets)
 {
+    /// <summary>A file's time is behind the clock by at most one tick of the kernel.</summary>
+    private const long TickMs = 10;
+
     private static readonly TimeSpan FirstDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>The latest checkpoints. All but the first are quiet.</summary>
@@ -30,7 +33,7 @@ internal sealed class QuietCheckpoints(CheckpointServerOptions options, GroupSto
     }
 
     /// <summary>A periodic checkpoint has committed.</summary>
-    internal void Note(long number)
+    internal void Note(long number, IdleCheck idle)
     {
         if (options.Settings is not { IsService: true, OwnHost: 0 }
             || options.Participants.Any(one => one.WaitingClients > 0) || options.Folder.Records("from-").Any()
@@ -40,10 +43,16 @@ internal sealed class QuietCheckpoints(CheckpointServerOptions options, GroupSto
             return;
         }
 
-        long[] earlier = _series.LastOrDefault() == previous.Number ? _series : [previous.Number];
-        _series = [.. earlier.TakeLast(options.Settings.Keep - 1), number];
         try
         {
+            if (idle.MayHaveData((previous.Figures.TakenAtMs - TickMs) * 1_000_000))
+            {
+                return;
+            }
+
+            long[] earlier = _series.LastOrDefault() == previous.Number ? _series : [previous.Number];
+            _series = [.. earlier.TakeLast(options.Settings.Keep - 1), number];
+
             // It needs no flush: a file that is lost or stale does not name the last checkpoint.
             File.WriteAllText(options.Folder.QuietFile, $"v1 {string.Join(' ', _series[..^1])} {NameOf(last)}");
         }

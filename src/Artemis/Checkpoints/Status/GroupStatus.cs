@@ -26,6 +26,10 @@ internal sealed record GroupStatus(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsCold { get; init; }
 
+    /// <summary>From a primary with doors: its program has sent something past them.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool BypassesDoors { get; init; }
+
     internal bool IsProtected => Problems.Count == 0;
 
     internal string Why => string.Join(' ', Problems.Select(one => one.Text));

@@ -208,8 +208,8 @@ internal sealed class BackupServer : IAsyncDisposable
     private void NoteMissingDoor()
     {
         if (_handler.Partner.Current is { } primary && !primary.Has(StatusProblem.NotRunning)
-            && (primary.Has(StatusProblem.UncoveredSocket)
-                && GroupSettings.Read(_options.Folder) is { HasOwnNetwork: false }) is var talks
+            && (primary.BypassesDoors || (primary.Has(StatusProblem.UncoveredSocket)
+                && GroupSettings.Read(_options.Folder) is { HasOwnNetwork: false })) is var talks
             && talks != _options.Folder.PrimaryTalksWithoutDoor)
         {
             _options.Folder.PrimaryTalksWithoutDoor = talks;

@@ -77,7 +77,7 @@ public sealed partial class GroupFolder
         set => ValueFile.Write(In("silent"), value ? "true" : null);
     }
 
-    /// <summary>On a backup: whether the primary's program has talked to the outside, and has no door.</summary>
+    /// <summary>On a backup: whether the primary's program has talked to the outside without a door.</summary>
     internal bool PrimaryTalksWithoutDoor
     {
         get => File.Exists(In("without-door"));

@@ -38,6 +38,22 @@ public sealed class HeldStreamTests
         Assert.Equal((0, StreamEnd.None), (stream.OutputBytes, stream.Ending));
     }
 
+    [Theory]
+    [InlineData((int)SocketPhase.Open, 0, false)]
+    [InlineData((int)SocketPhase.Open, 2, true)]
+    [InlineData((int)SocketPhase.Shut, 0, true)]
+    [InlineData((int)SocketPhase.Closed, 0, true)]
+    public void An_end_and_bytes_on_their_way_are_news_for_the_outside(int phase, int written, bool hasNews)
+    {
+        HeldStream stream = new(leadsIn: true);
+        stream.FromOutside("a"u8);
+        stream.SentToProgram(1);
+
+        stream.MarkPause(1, new SocketState((SocketPhase)phase, 1, written));
+
+        Assert.Equal(hasNews, stream.HasNews);
+    }
+
     [Fact]
     public void A_connection_cannot_follow_behind_what_has_left_nor_where_octets_were_lost()
     {

@@ -114,6 +114,24 @@ public sealed class FailoverNeedsTests : IDisposable
             $"exec 7<>/dev/tcp/{_cluster.Address}/8443 && echo >&7 && timeout 40 cat <&7 2>&1 | grep -q reset");
     }
 
+    [Fact]
+    public async Task A_program_that_has_bypassed_its_doors_is_not_taken_over()
+    {
+        await StartNodesAsync();
+        await _cluster.StartNodeAsync(Tokyo);
+        _ = Task.WhenAll(UpAsync(Tokyo, ".", takeOver: "10s"), UpAsync(Osaka, ".", takeOver: "10s"));
+        await ReportsAsync("^protected");
+
+        await Tokyo.RunAsync($"cd {Tokyo.Mounted}/groups/shop; mkdir -p connections; ln -s /bank connections/to-1");
+        await Osaka.RunAsync(
+            $"timeout 60 sh -c 'until [ -e {Osaka.Mounted}/groups/shop/without-door ]; do sleep 0.1; done'");
+        await Tokyo.PowerOffAsync();
+
+        await _cluster.UntilAsync(
+            () => Osaka.Said.Contains("cannot be taken over: The program has talked", StringComparison.Ordinal),
+            "the backup refuses");
+    }
+
     /// <summary>Clients have a network of their own, only tokyo knows the host, and osaka's disk is small.</summary>
     private async Task StartNodesAsync()
     {
@@ -133,11 +151,12 @@ public sealed class FailoverNeedsTests : IDisposable
         _ = Kyoto.CcrctlAsync("artemis", "witness", "--listen", $"{Kyoto.Address}:7403");
     }
 
-    private static Task<int> UpAsync(WorldMachine machine, string files) => machine.CcrctlAsync(
-        "artemis", "up", "--dir", machine.Mounted, "--group", "shop", "--listen", $"{machine.Address}:7403",
-        "--backup", "osaka", "--witness", "kyoto", "--take-over", "5min", "--alone-after", "5min", "--every", "500ms",
-        "--address", "10.9.0.100", "--door", "8443=8080", "--door", "shop:2525=mail:2525", "--files", files,
-        "--", "/usr/bin/python3", "-c", Program);
+    private static Task<int> UpAsync(WorldMachine machine, string files, string takeOver = "5min") =>
+        machine.CcrctlAsync(
+            "artemis", "up", "--dir", machine.Mounted, "--group", "shop", "--listen", $"{machine.Address}:7403",
+            "--backup", "osaka", "--witness", "kyoto", "--take-over", takeOver, "--alone-after", "5min",
+            "--every", "500ms", "--address", "10.9.0.100", "--door", "8443=8080", "--door", "shop:2525=mail:2525",
+            "--files", files, "--", "/usr/bin/python3", "-c", Program);
 
     private Task ReportsAsync(params string[] patterns) => _cluster.UntilAsync(
         () => File.Exists(Tokyo.Group.StatusFile)

@@ -1,3 +1,4 @@
+using Ccr.Artemis.Checkpoints.Server;
 using Ccr.Artemis.Groups.Doors;
 using Ccr.Artemis.Processes.Support;
 
@@ -106,6 +107,26 @@ public sealed class ProcessCrashTests : IAsyncLifetime
 
         await _service.Doored.UntilAsync(() => _service.Restarts == 4, "it has crashed four times");
         Assert.Equal("a b", await _service.AskAsync("b"));
+    }
+
+    [Fact]
+    public async Task A_checkpoint_with_an_edited_file_is_not_passed_over()
+    {
+        Directory.CreateDirectory(_service.PathOf("data"));
+        NamedFiles.SetRights(_service.PathOf("data"), 0x1FF);
+        await _service.StartAsync([.. _service.Door, "--every", "3s", "--files", "data"], """
+            threading.Thread(target=lambda: [time.sleep(0.02) for _ in iter(int, 1)]).start()
+            serve(listen())
+            """);
+        await _service.Doored.UntilAsync(() => QuietCheckpoints.EarliestOf(_service.Folder) > 0, "it is quiet");
+        long before = _service.Doored.Newest;
+
+        _service.Doored.Work.Write("data/settings", "new");
+
+        await _service.Doored.UntilAsync(
+            () => _service.Doored.Newest > before + 1 && QuietCheckpoints.EarliestOf(_service.Folder) > 0,
+            "it is quiet again");
+        Assert.True(QuietCheckpoints.EarliestOf(_service.Folder) > before);
     }
 
     [Fact]
