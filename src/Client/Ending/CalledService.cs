@@ -8,7 +8,7 @@ namespace Ccr.Client.Ending;
 /// The only service of a transaction whose own database decides (ADR 0051). Each step goes through the manager, which
 /// logs nothing.
 /// </summary>
-internal sealed class CalledService(AtomicAction action)
+internal sealed class CalledService(AtomicAction action, long place)
 {
     /// <summary>Who decides, once the service has voted.</summary>
     public DecidedBy By { get; private set; }
@@ -24,7 +24,7 @@ internal sealed class CalledService(AtomicAction action)
         try
         {
             SessionMessage answer = await action.AtManager
-                .RequestEndAsync(new OfferDecision(Session.NextReference(), action.Id, step), cancellation)
+                .RequestEndAsync(new OfferDecision(Session.NextReference(), action.Id, step, place), cancellation)
                 .ConfigureAwait(false);
             if (answer is OfferAnswered vote)
             {

@@ -73,13 +73,13 @@ internal sealed class EndByDatabase(AtomicAction action, EnlistedPhases phases, 
     public async ValueTask<CcrOutcome?> TryCallAsync(CloseAnswer answer, CancellationToken cancellation)
     {
         if (!action.AtManager.MayOfferDecision || action.AtServers.Only is not { } name
-            || action.Enlisted.OnlyWriter is not IDecidingBranch { CanDecideCall: true } decider
+            || action.Enlisted.OnlyWriter is not IDecidingBranch { CallPlace: { } place } decider
             || action.Enlisted.HasLocks || !action.Client.Host!.Declined.MayOffer(name))
         {
             return null;
         }
 
-        CalledService service = new(action);
+        CalledService service = new(action, place);
         action.Enlisted.SetAside(decider);
         Refusal? why = await phases.PrepareAsync(decider.Database, cancellation).ConfigureAwait(false)
             ?? await service.AskAsync(OfferStep.Offer, cancellation).ConfigureAwait(false);

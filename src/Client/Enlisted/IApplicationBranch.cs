@@ -71,8 +71,8 @@ internal interface IBlockingBranch : IApplicationBranch
 /// </summary>
 internal interface IDecidingBranch : IApplicationBranch
 {
-    /// <summary>True if every replica of the application could answer a service's question for the decision.</summary>
-    bool CanDecideCall => false;
+    /// <summary>Its <see cref="CallName.Place"/>. Null unless any replica can tell a service the decision.</summary>
+    long? CallPlace => null;
 
     /// <summary>The call that <see cref="DecideAsync"/> decides, instead of the action's other branches.</summary>
     CallName? Call { get; set; }
@@ -106,7 +106,7 @@ internal interface ISessionBranch
     long? LockedAt => null;
 
     /// <summary>Before PREPARE: names the caller's database as the branch's decider, if that is possible.</summary>
-    bool TryNameCaller(ManagerIdentity caller) => false;
+    bool TryNameCaller(CallName call) => false;
 
     /// <summary>Ends the work in the session, before any branch commits. Returns why it cannot commit.</summary>
     ValueTask<Refusal?> TakeBackAsync(CancellationToken cancellation) => default;

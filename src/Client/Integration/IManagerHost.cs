@@ -35,6 +35,9 @@ internal interface IManagerHost
     /// <summary>The services that have lately left their calls to the logs.</summary>
     Ending.DeclinedOffers Declined { get; }
 
+    /// <summary>How a call's name refers to a database that decides it. Null if no replica could find it so.</summary>
+    long? CallPlaceOf(string database);
+
     /// <summary>Why another replica may have ended the sessions of this manager's transactions, or null.</summary>
     string? WhyFenced(ManagerIdentity manager);
 

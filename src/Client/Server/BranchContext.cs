@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Ccr.Core.Protocol.Messages.Link;
 using Ccr.Core.Protocol.Messages.Profile;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
@@ -240,8 +241,8 @@ public sealed class BranchContext
     /// <summary>True once it has asked for a branch at another Server.</summary>
     internal bool HasCalled { get; private set; }
 
-    /// <inheritdoc cref="Prepare.Caller"/>
-    internal ManagerIdentity? OfferingCaller { get; set; }
+    /// <inheritdoc cref="Prepare.Offer"/>
+    internal CallName? OfferedCall { get; set; }
 
     /// <summary>True if the Server's resource promises nothing itself, so that its vote needs no log.</summary>
     internal bool HasOnlyEnlistedWork { get; set; }

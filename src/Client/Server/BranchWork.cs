@@ -78,7 +78,7 @@ internal sealed class BranchWork : IBranchOwner
         BranchSlot slot = _table.GetOrAdd(BranchKey.Of(order), this, session.Identity);
         if (order is Prepare prepare)
         {
-            slot.Context.OfferingCaller = prepare.Caller;
+            slot.Context.OfferedCall = prepare.Offer;
         }
 
         Add(session, slot, () => CarryOutAsync(session, slot, order));

@@ -186,8 +186,8 @@ internal sealed class EnlistedWork(BranchContext context)
         {
             using Activity? span = StartSpan("Prepare", null);
             string? kind = _handlers is { Length: <= HandlersLengthMax } ? _handlers + branches.Databases : null;
-            bool namesCaller = Context is { HasOnlyEnlistedWork: true, OfferingCaller: { } caller }
-                && branches.OnlyWriter is ISessionBranch only && only.TryNameCaller(caller);
+            bool namesCaller = Context is { HasOnlyEnlistedWork: true, OfferedCall: { } call }
+                && branches.OnlyWriter is ISessionBranch only && only.TryNameCaller(call);
             Refusal? why = await branches.PrepareAsync(
                 kind is null ? null : history, kind ?? "", kind is not null && history.Expects(kind), cancellation)
                 .ConfigureAwait(false);

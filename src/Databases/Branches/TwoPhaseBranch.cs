@@ -40,7 +40,7 @@ internal sealed partial class TwoPhaseBranch(XaBranch branch, DriverUse use) : B
         catch (XaNameException) when (name.DecidedBy != 0)
         {
             // There is no room for a decider, so the manager decides.
-            SetName(name with { DecidedBy = 0, DeciderOrigin = null, NamesCaller = false });
+            SetName(name with { DecidedBy = 0, DeciderOrigin = null, CallPlace = null });
         }
     }
 

@@ -70,7 +70,7 @@ internal sealed partial class XaBranch
     /// <inheritdoc/>
     public CallName? Call { get; set; }
 
-    bool IDecidingBranch.CanDecideCall => IsInStore && Where.Decider.Id != 0;
+    long? IDecidingBranch.CallPlace => IsOfSlot && Where.Decider.Id != 0 ? Where.Host!.CallPlaceOf(Database) : null;
 
     /// <summary>Null for an engine without them. Most branches never need them.</summary>
     internal BranchEffects? Effects =>
@@ -103,12 +103,9 @@ internal sealed partial class XaBranch
     /// <summary>The branch of a service's caller, where this one belongs to that.</summary>
     internal BranchContext? Context { get; private init; }
 
-    /// <summary>
-    /// True in the PostgreSQL database that holds the log store. Every replica has that database, and the store proves
-    /// to it that the database is no clone.
-    /// </summary>
-    internal bool IsInStore => Where is { SharesDecisions: true, IsOnePhase: false, TwoPhase.NamesAtPrepare: true }
-        && Where.Host is { } host && host.Database == Database && host.SlotOwner == Name.Manager;
+    /// <summary>True in a PostgreSQL database of a replica, which may take part in calls without a log.</summary>
+    internal bool IsOfSlot => Where is { SharesDecisions: true, IsOnePhase: false, TwoPhase.NamesAtPrepare: true }
+        && Where.Host?.SlotOwner == Name.Manager;
 
     private TwoPhaseBranch Preparable =>
         TwoPhase ?? throw new NotSupportedException($"{Database} is a one-phase database, and cannot prepare.");
@@ -266,14 +263,15 @@ internal sealed partial class XaBranch
             ? _kind.DecideAsync(DecisionKey, cancellation)
             : FinishAndDecideAsync(cancellation);
 
-    bool ISessionBranch.TryNameCaller(ManagerIdentity caller)
+    /// <summary>A service's replicas answer for the branches in the database of their log store.</summary>
+    bool ISessionBranch.TryNameCaller(CallName call)
     {
-        if (IsInStore && caller.Log.Hash is not 0 and ulong log)
+        if (IsOfSlot && Where.Host!.Database == Database && call.CallerLog != 0)
         {
-            TwoPhase!.SetName(Name with { DecidedBy = log, NamesCaller = true });
+            TwoPhase!.SetName(Name with { DecidedBy = call.CallerLog, CallPlace = call.Place });
         }
 
-        return Name.NamesCaller;
+        return Name.CallPlace is not null;
     }
 
     Task<bool> IObservableBranch.IsFinishedAsync() => PreparedCheck.IsGoneAsync(

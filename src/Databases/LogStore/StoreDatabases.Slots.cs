@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Ccr.Databases.Contracts.Names;
 using Ccr.Resources.Xa;
 
 namespace Ccr.Resources.Databases;
@@ -17,6 +18,21 @@ internal sealed partial class StoreDatabases
     /// same database.
     /// </summary>
     private readonly ConcurrentDictionary<(DatabaseDefinition Database, string Place), bool> _seenAt = [];
+
+    /// <summary>The databases that can decide calls (ADR 0051). Another replica may lack a tenant's.</summary>
+    public IEnumerable<DatabaseDefinition> CallDeciders =>
+        Catalog.Configured.Where(one => _options.Kinds.Find(one.Kind)!.Dialect.NamesAtPrepare);
+
+    /// <summary>How the name of a call refers to a database. Null if that database cannot decide one now.</summary>
+    public long? CallPlaceOf(string name) => !StoreDialect.NamesAtPrepare ? null
+        : name == StoreName ? 0
+        : CallDeciders.FirstOrDefault(one => one.Name == name) is { } database ? CallPlaces.Of(name, PlaceOf(database))
+        : null;
+
+    /// <summary>The database to which a call's name refers. Null if this program lacks it, or has a clone.</summary>
+    public SqlDatabase? CallDeciderAt(long place) => place == 0 ? Store
+        : _seenAt.Keys.Where(one => CallPlaces.Of(one.Database.Name, one.Place) is { } its
+            && CallPlaces.AreSame(its, place)).Select(one => Catalog[one.Database]).FirstOrDefault();
 
     /// <summary>A database of the slot that this program does not have under the same name, or null.</summary>
     public string? MissingOf(SlotRow slot) => slot.Resources.Keys.FirstOrDefault(name => Named(slot, name) is null);

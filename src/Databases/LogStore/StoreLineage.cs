@@ -15,6 +15,11 @@ internal sealed class StoreLineage(SqlSlotStore store, ManagerIdentity self) : I
     public IEnumerable<ManagerIdentity> Logs => store.Seen.Where(slot => slot.IsTrusted).Select(slot => slot.Identity)
         .Prepend(self).DistinctBy(one => one.Log);
 
+    public IEnumerable<SqlDatabase> Deciders =>
+        store.Databases.CallDeciders.Select(one => store.Databases.Catalog[one]);
+
+    public SqlDatabase? DeciderAt(long place) => store.Databases.CallDeciderAt(place);
+
     /// <summary>
     /// After a failover, the database also has a start whose owner had freed the slot. The status "free" alone proves
     /// nothing, because a clone frees copied slots too.

@@ -7,8 +7,8 @@ using Ccr.Resources.Databases;
 namespace Ccr.Databases.Recovery;
 
 /// <summary>
-/// Answers another application's questions about calls, from the database of this replica's log store (ADR 0051). It
-/// answers only for logs that this store has had, so a clone answers nothing about its original's later calls.
+/// Answers another application's questions about calls (ADR 0051). It answers only for logs that this replica's store
+/// has had, so a clone answers nothing about its original's later calls.
 /// </summary>
 internal sealed class CallAnswers(IStoreLineage? store, TimeProvider time)
 {
@@ -25,13 +25,18 @@ internal sealed class CallAnswers(IStoreLineage? store, TimeProvider time)
             return NotHere;
         }
 
+        if (store.DeciderAt(question is (CallTopic.Decision, { } asked) ? asked.Place : 0) is not { } database)
+        {
+            return CallAnswer.Unknown("It does not have the database that decides the call, or has a clone of it.");
+        }
+
         try
         {
             using Deadline deadline = new(DatabaseLimits.Patience, time);
             return question switch
             {
                 (CallTopic.Decision, { } call) when SlotNames.AreOfOneApplication(peer, call.Service.Node) =>
-                    await DecisionAsync(store, call, deadline.Token).ConfigureAwait(false),
+                    await DecisionAsync(store, database, call, deadline.Token).ConfigureAwait(false),
                 (CallTopic.End, { } call) when SlotNames.AreOfOneApplication(peer, call.Action.Owner.Node) =>
                     await EndAsync(store, call, deadline.Token).ConfigureAwait(false),
                 (CallTopic.Prepared, _) => await PreparedAsync(store, peer, deadline.Token).ConfigureAwait(false),
@@ -40,16 +45,16 @@ internal sealed class CallAnswers(IStoreLineage? store, TimeProvider time)
         }
         catch (Exception e)
         {
-            return CallAnswer.Unknown($"{store.Database.Name}: {store.Database.Explain(e)}");
+            return CallAnswer.Unknown($"{database.Name}: {database.Explain(e)}");
         }
     }
 
     /// <summary>The answer leaves only when the standbys have the decision, or the abort marker.</summary>
-    private static async Task<CallAnswer> DecisionAsync(IStoreLineage store, CallName call, CancellationToken cancel) =>
+    private static async Task<CallAnswer> DecisionAsync(
+        IStoreLineage store, SqlDatabase decider, CallName call, CancellationToken cancel) =>
         call.Action.Suffix.TryGetCounter(out uint epoch, out _)
         && await store.HasHadAsync(call.Action.Owner.Node, call.CallerLog, epoch, cancel).ConfigureAwait(false)
-            ? CallAnswer.Of(
-                await store.Database.Decisions!.CommitsAsync(CallKeys.KeyOf(call), cancel).ConfigureAwait(false))
+            ? CallAnswer.Of(await decider.Decisions!.CommitsAsync(CallKeys.KeyOf(call), cancel).ConfigureAwait(false))
             : NotHere;
 
     private static async Task<CallAnswer> EndAsync(IStoreLineage store, CallName call, CancellationToken cancel) =>

@@ -27,7 +27,7 @@ internal sealed class CallRecovery(ManagerQueries manager, ManagerIdentity self,
     /// </summary>
     public async Task<int> CleanUpAsync(CancellationToken cancel)
     {
-        if (store is not { Database.Decisions: { } decisions })
+        if (store is null)
         {
             return 0;
         }
@@ -36,7 +36,18 @@ internal sealed class CallRecovery(ManagerQueries manager, ManagerIdentity self,
             .ConfigureAwait(false);
         NodeName[] services = [.. status.Peers.Where(peer => peer.Version is not null)
             .Select(peer => peer.Identity.Node).Where(SlotNames.IsShared).DistinctBy(SlotNames.ApplicationOf)];
-        if (services is [] || await decisions.ClockAsync(cancel).ConfigureAwait(false) is not { } clock)
+        int deleted = 0;
+        foreach (SqlDatabase database in services is [] ? [] : store.Deciders)
+        {
+            deleted += await CleanUpAsync(database.Decisions!, services, cancel).ConfigureAwait(false);
+        }
+
+        return deleted;
+    }
+
+    private async Task<int> CleanUpAsync(IDecisions decisions, NodeName[] services, CancellationToken cancel)
+    {
+        if (await decisions.ClockAsync(cancel).ConfigureAwait(false) is not { } clock)
         {
             return 0;
         }

@@ -2,6 +2,7 @@ using Ccr.CcrManager;
 using Ccr.Client;
 using Ccr.Protocol.Messages;
 using Ccr.Protocol.Names;
+using Ccr.Resources.Databases;
 using Ccr.Resources.Xa;
 using Microsoft.Extensions.Hosting;
 
@@ -80,6 +81,8 @@ internal sealed partial class ManagerHost : IManagerHost, IAsyncDisposable
 
     public Outcome? OutcomeOf(ManagerIdentity manager, AtomicActionId action) =>
         Runner.Ask(owner => owner.OutcomeOf(manager, action));
+
+    public long? CallPlaceOf(string database) => (Runner.Store as SqlSlotStore)?.Databases.CallPlaceOf(database);
 
     public string? WhyFenced(ManagerIdentity manager) => Runner.Ask(owner => owner.WhyFenced(manager))?.ToString();
 

@@ -123,7 +123,7 @@ internal class LocalBranch(Lane lane, Coordinator coordinator, string server, Br
     {
         Invariant.Holds(State == LocalState.Active, "only an active branch is prepared");
         State = LocalState.Preparing;
-        Order(new Prepare(Server, coordinator.Action, Id) { Caller = coordinator.Up?.OfferingCaller });
+        Order(new Prepare(Server, coordinator.Action, Id) { Offer = coordinator.Up?.OfferedCall });
     }
 
     internal void CommitOnePhase(long after)

@@ -90,7 +90,7 @@ internal sealed class RemoteBranch : NodeBranch
         }
     }
 
-    internal void Send(DecidedBy by) => Association?.Send(new DeciderData(Association.Number, by));
+    internal void Send(DecidedBy by, long place) => Association?.Send(new DeciderData(Association.Number, by, place));
 
     /// <summary>The decision is commit, durable at <paramref name="after"/>.</summary>
     internal void Commit(long after)

@@ -13,7 +13,8 @@ namespace Ccr.AtomicActions;
 internal sealed class Upward : NodeBranch
 {
     private readonly SubordinateMachine _machine;
-    private bool _begunAnswered, _isOffered;
+    private bool _begunAnswered;
+    private CallName? _offer;
 
     internal Upward(
         Lane lane,
@@ -45,11 +46,11 @@ internal sealed class Upward : NodeBranch
     internal bool NochangeAllowed => Association?.NochangeOffered ?? false;
 
     /// <summary>
-    /// The root, if it has offered its database, and one Server is all that there is below. Only that Server knows
+    /// Set if the root has offered its database, and one Server is all that there is below. Only that Server knows
     /// whether its work is in one database that can accept.
     /// </summary>
-    internal ManagerIdentity? OfferingCaller => _isOffered && Coordinator.Branches.Remotes is []
-        && Coordinator.Branches.Locals.Count(branch => !branch.IsEnlisted) == 1 ? Superior : null;
+    internal CallName? OfferedCall => _offer is not null && Coordinator.Branches.Remotes is []
+        && Coordinator.Branches.Locals.Count(branch => !branch.IsEnlisted) == 1 ? _offer : null;
 
     /// <summary>Set if the root's database decides. No log then has a record, and nothing is presumed.</summary>
     internal CallName? Call { get; private set; }
@@ -95,8 +96,7 @@ internal sealed class Upward : NodeBranch
     }
 
     /// <summary>The Server has prepared its only branch under a name that leads to the root's database.</summary>
-    internal void AcceptOffer() =>
-        Call = OfferingCaller is null ? null : new CallName(Action, Superior.Log.Hash, Lane.Self);
+    internal void AcceptOffer() => Call = OfferedCall;
 
     /// <summary>C-READY, after log-ready is forced. If the root's database decides, there is no record.</summary>
     internal void Ready(long after)
@@ -263,7 +263,7 @@ internal sealed class Upward : NodeBranch
 
         if (data is DeciderData decider)
         {
-            Offered(association, decider.By);
+            Offered(association, decider.By, decider.Place);
             return;
         }
 
@@ -298,11 +298,11 @@ internal sealed class Upward : NodeBranch
         Apply(SubordinateEvent.RecoverRcUnknown, apdu: RecoverRcOf(RecoveryState.Unknown));
     }
 
-    private void Offered(Association association, DecidedBy by)
+    private void Offered(Association association, DecidedBy by, long place)
     {
         if (by == DecidedBy.CallerDatabase && State == SubordinateState.UA)
         {
-            _isOffered = Superior.Node == Action.Owner.Node;
+            _offer = Superior.Node == Action.Owner.Node ? new(Action, Superior.Log.Hash, Lane.Self, place) : null;
         }
         else if (by == DecidedBy.Logs && State == SubordinateState.UR && Call is not null)
         {

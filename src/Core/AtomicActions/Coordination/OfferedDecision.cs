@@ -11,7 +11,8 @@ namespace Ccr.Core.AtomicActions.Coordination;
 /// A root whose Client offers its database as the decider of a call (ADR 0051). Once the Client has the service's vote,
 /// that database may have committed. From then on only the Client can say how the transaction ends.
 /// </summary>
-internal sealed class OfferedDecision(Lane lane, Coordinator coordinator, RemoteBranch service, SessionId client)
+internal sealed class OfferedDecision(
+    Lane lane, Coordinator coordinator, RemoteBranch service, SessionId client, long place)
 {
     private long _reference;
     private bool _isWithdrawn;
@@ -33,7 +34,7 @@ internal sealed class OfferedDecision(Lane lane, Coordinator coordinator, Remote
         {
             case (OfferStep.Offer, { Phase: ActionPhase.Active, IsInviting: false, Branches.Locals: [] })
                 when root.Branches.Remotes is [{ TakesOffer: true } only]:
-                root.Offer = new OfferedDecision(lane, root, only, session);
+                root.Offer = new OfferedDecision(lane, root, only, session, message.Place);
                 root.Offer.Ask(message.Reference, DecidedBy.CallerDatabase);
                 root.StartVoting();
                 break;
@@ -62,7 +63,7 @@ internal sealed class OfferedDecision(Lane lane, Coordinator coordinator, Remote
 
         if (by == DecidedBy.CallerDatabase && service.VotePending)
         {
-            (Call, MayBePrepared) = (new CallName(coordinator.Action, lane.Self.Log.Hash, peer.Identity), true);
+            (Call, MayBePrepared) = (new CallName(coordinator.Action, lane.Self.Log.Hash, peer.Identity, place), true);
         }
         else if (by == DecidedBy.Logs && _isWithdrawn)
         {
@@ -111,7 +112,7 @@ internal sealed class OfferedDecision(Lane lane, Coordinator coordinator, Remote
     private void Ask(long reference, DecidedBy by)
     {
         coordinator.Clients.AwaitVote(client, _reference = reference);
-        service.Send(by);
+        service.Send(by, place);
     }
 
     private void Withdraw(long reference)

@@ -37,7 +37,7 @@ internal sealed class DeciderChoice(XaDatabase database) : IDeciderChoice
     {
         if (action.AtManager.IsExtended && action.Enlisted.All is [XaBranch { IsReadOnly: false } only]
             && only.Where == database
-            && (only.IsInStore || Interlocked.Exchange(ref _toldOfService, action.Client) == action.Client))
+            && (only.IsOfSlot || Interlocked.Exchange(ref _toldOfService, action.Client) == action.Client))
         {
             return; // the usual call to a service: this database decides others, or it was logged before
         }

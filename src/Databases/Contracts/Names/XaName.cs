@@ -27,8 +27,8 @@ public sealed record XaName(AtomicActionId Action, BranchId Branch, ManagerIdent
     /// <summary>Begins the last part of a standalone name, and has that form's version.</summary>
     private const string StandaloneHead = "s1";
 
-    /// <summary>The last part of the name of a service's branch that its caller decides, with the version.</summary>
-    private const string CallPart = "s2";
+    /// <summary>Begins the last part of the name of a service's branch that its caller decides.</summary>
+    private const string CallHead = "s2";
 
     private static PromisedTo? s_last; // a process promises to one manager nearly always
 
@@ -44,15 +44,16 @@ public sealed record XaName(AtomicActionId Action, BranchId Branch, ManagerIdent
     internal ulong? DeciderOrigin { get; init; }
 
     /// <summary>
-    /// True if <see cref="DecidedBy"/> is the hash of the caller's log, and the database of that log decides (ADR
-    /// 0051). Releases that do not know this form leave the branch alone.
+    /// Set if this database of the caller decides (ADR 0051). <see cref="DecidedBy"/> is then the hash of the caller's
+    /// log. Releases that do not know this form leave the branch alone.
     /// </summary>
-    internal bool NamesCaller { get; init; }
+    internal long? CallPlace { get; init; }
 
-    internal CallName? Call => NamesCaller ? new CallName(Action, DecidedBy, Manager) : null;
+    internal CallName? Call => CallPlace is { } place ? new CallName(Action, DecidedBy, Manager, place) : null;
 
     /// <summary>
-    /// The name for PREPARE TRANSACTION: "ccr1/OWNER/SUFFIX/NODE/INITIATOR/LOG/EPOCH/BRANCH[/DECIDER[/s1ORIGIN|/s2]]".
+    /// The name for PREPARE TRANSACTION:
+    /// "ccr1/OWNER/SUFFIX/NODE/INITIATOR/LOG/EPOCH/BRANCH[/DECIDER[/s1ORIGIN|/s2PLACE]]".
     /// </summary>
     /// <exception cref="XaNameException">The identifiers do not fit; the message says which.</exception>
     public string ToGid()
@@ -134,7 +135,7 @@ public sealed record XaName(AtomicActionId Action, BranchId Branch, ManagerIdent
         string at = Action.Owner.Equals(node) ? NameText.Same : Manager.Node.Value;
         string decider = DecidedBy == 0 ? "" : $"/{NameText.Of(DecidedBy)}";
         string origin = DecidedBy == 0 ? ""
-            : NamesCaller ? $"/{CallPart}"
+            : CallPlace is { } place ? $"/{CallHead}{NameText.Of((ulong)place)}"
             : DeciderOrigin is { } known ? $"/{StandaloneHead}{NameText.Of(known)}"
             : "";
         return $"{head}{at}/{initiator}/{LogPart()}/{NameText.Of(Branch.Suffix)}{decider}{origin}";
@@ -163,14 +164,16 @@ public sealed record XaName(AtomicActionId Action, BranchId Branch, ManagerIdent
 
         AeTitle? initiator = AeTitle.Of(node);
         ulong decider = 0, origin = 0;
-        bool namesCaller = parts is [_, _, _, _, _, _, _, _, CallPart];
+        bool namesCaller = parts.Length == 9 && parts[8].StartsWith(CallHead, StringComparison.Ordinal);
         bool whole = (parts[3] == NameText.Same || NameText.TryReadTitle(parts[3], out initiator))
             & NameText.TryReadLog(parts[4], out LogIdentity log)
             & NameText.TryReadNumber(parts[5], uint.MaxValue, out ulong epoch)
             & NameText.TryReadSuffix(parts[6], out Suffix branch)
             & (parts.Length == 7 || NameText.TryReadNumber(parts[7], ulong.MaxValue, out decider))
-            & (parts.Length < 9 || namesCaller || (parts[8].StartsWith(StandaloneHead, StringComparison.Ordinal)
-                && NameText.TryReadNumber(parts[8].AsSpan(StandaloneHead.Length), ulong.MaxValue, out origin)));
+            & (parts.Length < 9 || (namesCaller
+                ? NameText.TryReadNumber(parts[8].AsSpan(CallHead.Length), long.MaxValue, out origin)
+                : parts[8].StartsWith(StandaloneHead, StringComparison.Ordinal)
+                    && NameText.TryReadNumber(parts[8].AsSpan(StandaloneHead.Length), ulong.MaxValue, out origin)));
         if (whole)
         {
             name = new XaName(
@@ -179,7 +182,7 @@ public sealed record XaName(AtomicActionId Action, BranchId Branch, ManagerIdent
             {
                 DecidedBy = decider,
                 DeciderOrigin = parts.Length == 9 && !namesCaller ? origin : null,
-                NamesCaller = namesCaller,
+                CallPlace = namesCaller ? (long)origin : null,
             };
         }
 

@@ -172,7 +172,7 @@ public sealed class OfferedDecisionTests
             Bank.FromSession(Service.Session, new Enlist(action, order.Branch, 0, [branch]));
             Bank.FromSession(
                 Service.Session,
-                new Prepared(action, order.Branch, [branch]) { NamesCaller = _accepts && order.Caller is not null });
+                new Prepared(action, order.Branch, [branch]) { NamesCaller = _accepts && order.Offer is not null });
         }
 
         return null;

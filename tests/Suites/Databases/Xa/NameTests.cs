@@ -49,10 +49,12 @@ public sealed class NameTests
         from branch in Suffixes
         from decider in Gen.OneOf(Gen.Constant(0UL), Numbers)
         from origin in Gen.OneOf(Gen.Constant<ulong?>(null), Numbers.Select(number => (ulong?)number))
+        from place in Gen.OneOf(Gen.Constant<long?>(null), Numbers.Select(number => (long?)(number >> 1)))
         select new XaName(new AtomicActionId(owner, action), new BranchId(initiator, branch), manager)
         {
             DecidedBy = decider,
             DeciderOrigin = decider == 0 ? null : origin,
+            CallPlace = decider == 0 || origin is not null ? null : place,
         };
 
     private static readonly Config Many = TestSeed.Properties.WithMaxTest(3_000);

@@ -16,9 +16,12 @@ public sealed class CallRecoveryTests(World world, ITestOutputHelper output) : D
 
     private Uri Address => new($"http://127.0.0.1:{_port}/");
 
-    [Fact]
-    public async Task Both_die_after_the_decision_and_their_successors_commit()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Both_die_after_the_decision_and_their_successors_commit(bool hasOwnStore)
     {
+        await UseOwnStoreAsync(hasOwnStore);
         int row = await LoseBothAfterDecisionAsync();
 
         await Task.WhenAll(StartDepotAsync(_port), StartShopAsync(Address));
@@ -143,7 +146,7 @@ public sealed class CallRecoveryTests(World world, ITestOutputHelper output) : D
         await shop.DisposeAsync();
 
         Assert.False(await sale);
-        Assert.EndsWith("/s2", await AskAsync(Depot, OfDepot));
+        Assert.Matches("/s2[0-9a-z]+$", await AskAsync(Depot, OfDepot));
         return row;
     }
 

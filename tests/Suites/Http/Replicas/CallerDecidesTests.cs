@@ -25,12 +25,14 @@ public sealed class CallerDecidesTests(World world, ITestOutputHelper output) : 
 
     /// <summary>Each of these records is a flush. Heartbeats commit too, a few times a second.</summary>
     [Theory]
-    [InlineData("add", 1)]
-    [InlineData("read", 0)]
-    public async Task A_call_costs_three_flushes_and_one_that_only_reads_costs_one(string path, int prepared)
+    [InlineData("add", 1, false)]
+    [InlineData("add", 1, true)]
+    [InlineData("read", 0, false)]
+    public async Task A_call_costs_three_flushes_and_one_that_only_reads_costs_one(
+        string path, int prepared, bool hasOwnStore)
     {
         const int Calls = 200;
-        await StartBothAsync();
+        await StartBothAsync(hasOwnStore);
         await CallAsync(path, NewRow());
         await AskAsync(Shop, "CREATE EXTENSION pg_walinspect");
         string start = await AskAsync(Shop, "SELECT pg_current_wal_flush_lsn()::text");
@@ -107,12 +109,17 @@ public sealed class CallerDecidesTests(World world, ITestOutputHelper output) : 
         await ExpectAsync(row, 1, 1);
     }
 
-    [Fact]
-    public async Task A_snapshot_of_both_databases_has_each_call_in_both_or_in_neither()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_snapshot_of_both_databases_has_each_call_in_both_or_in_neither(bool hasOwnStore)
     {
-        await StartBothAsync();
+        await StartBothAsync(hasOwnStore);
         WebApplication reader = await StartAsync(
-            [.. SettingsOf("shop", Shop), $"--ConnectionStrings:depot={ConnectionStringOf(Depot, "")}"],
+            [
+                .. SettingsOf("shop", Shop), $"--ConnectionStrings:depot={ConnectionStringOf(Depot, "")}",
+                .. ShopSettings,
+            ],
             builder => builder.Services.AddCcr(ccr => ccr.AddPostgreSql("depot")), null);
         int before = await DecisionsAsync();
         using CancellationTokenSource enough = new();
@@ -140,21 +147,24 @@ public sealed class CallerDecidesTests(World world, ITestOutputHelper output) : 
             await (await CcrOf(reader).OpenAsync(database)).QuerySingleAsync<long>("SELECT count(*) FROM t");
     }
 
-    [Fact]
-    public async Task Old_decisions_are_deleted()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Old_decisions_are_deleted(bool hasOwnStore)
     {
-        await StartBothAsync();
+        await StartBothAsync(hasOwnStore);
 
         await _server.ExecuteAsync("UPDATE ccr.decisions SET at = at - interval '1 hour' WHERE committed", Shop);
 
         await Until.TrueAsync(async () => await DecisionsAsync() == 0, "the decisions are deleted", 180_000);
     }
 
-    private async Task StartBothAsync()
+    private async Task StartBothAsync(bool hasOwnStore = false)
     {
+        await UseOwnStoreAsync(hasOwnStore);
         WebApplication service = await StartServiceAsync(map: app => app.MapPost(
             "/read/{row:int}", async (CcrRuntime ccr) => await (await ccr.OpenAsync("own")).ExecuteAsync("TABLE t")));
-        _caller = await StartCallerAsync(_depot = new(service.Urls.First()));
+        _caller = await StartCallerAsync(_depot = new(service.Urls.First()), ShopSettings);
         await UntilDecidedAsync(_caller, _depot);
     }
 

@@ -9,11 +9,21 @@ public abstract class DecidedCallTest(World world, ITestOutputHelper output) : R
 {
     private readonly HttpClient _customer = new() { Timeout = TimeSpan.FromMinutes(2) };
 
+    /// <summary>Further settings of the shop's replicas.</summary>
+    protected string[] ShopSettings { get; private set; } = [];
+
     public override async ValueTask DisposeAsync()
     {
         _customer.Dispose();
         await base.DisposeAsync();
     }
+
+    /// <summary>Gives the shop a second database for its log store, which its transactions do not use.</summary>
+    protected async Task UseOwnStoreAsync(bool isWanted) => ShopSettings = !isWanted ? [] :
+    [
+        $"--Ccr:Databases:store:Connection={ConnectionStringOf(await NewDatabaseAsync(), "")}",
+        "--Ccr:Databases:store:Kind=postgresql", "--Ccr:LogDatabase=store",
+    ];
 
     protected async Task<int> DecisionsAsync() => int.Parse(
         await AskAsync(Shop, "SELECT to_regclass('ccr.decisions') IS NULL") == "True" ? "0"
@@ -56,7 +66,8 @@ public abstract class DecidedCallTest(World world, ITestOutputHelper output) : R
         StartChildAsync([.. SettingsOf("depot", Depot, port), "--Ccr:ServeAs=depot"], failpoint, isReleased);
 
     private protected Task<Child> StartShopAsync(Uri depot, string? failpoint = null, bool isReleased = false) =>
-        StartChildAsync([.. SettingsOf("shop", Shop), $"--Ccr:Services:depot={depot}"], failpoint, isReleased);
+        StartChildAsync(
+            [.. SettingsOf("shop", Shop), $"--Ccr:Services:depot={depot}", .. ShopSettings], failpoint, isReleased);
 
     private async Task<Child> StartChildAsync(string[] settings, string? failpoint, bool isReleased)
     {

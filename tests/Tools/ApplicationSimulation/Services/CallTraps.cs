@@ -40,14 +40,17 @@ internal sealed class CallTraps(Deployment world)
 
     private ApplicationPlan Service => world.Plan.Applications[1];
 
+    public static bool IsOfCall(string text) => text.Contains("/s2", StringComparison.Ordinal);
+
     /// <summary>Runs beside the callers. The first cleanup of a replica comes 20 s after its start.</summary>
     public async Task RunAsync()
     {
         if (world.Plan.Services!.Trap == CallTrap.StagingCaller)
         {
             await Deployment.PauseAsync(Second);
-            world.Servers.Add(world.Servers[0].Clone("staging", 5432));
-            world.ChangesHistory(world.Servers[0], "clone");
+            Server decider = world.ServerOf(Caller.Databases[^1]);
+            world.Servers.Add(decider.Clone("staging", decider == world.Servers[0] ? 5432 : 5433));
+            world.ChangesHistory(decider, "clone");
             _staging = world.Start(Caller, world.Servers[^1]);
         }
 
@@ -73,7 +76,7 @@ internal sealed class CallTraps(Deployment world)
         }
 
         bool decides = replica.Application == Caller && Has("INTO ccr.decisions") && Has("COMMIT")
-            && world.Servers[1].Storage.Prepared.Exists(one => IsOfCall(one.Name!));
+            && world.ServerOf(Service.Databases[0]).Storage.Prepared.Exists(one => IsOfCall(one.Name!));
         switch (world.Plan.Services!.Trap)
         {
             case CallTrap.Crossing when decides && Random.Chance(0.4):
@@ -101,8 +104,6 @@ internal sealed class CallTraps(Deployment world)
                 return null;
         }
     }
-
-    private static bool IsOfCall(string text) => text.Contains("/s2", StringComparison.Ordinal);
 
     private void Cross(Replica caller)
     {

@@ -111,11 +111,12 @@ internal sealed class ServicePlan
         IsPair = seed % PairSeeds == FirstPairSeed;
         (Scenario, Trap) = IsPair ? s_ofPairs[seed / PairSeeds % s_ofPairs.Length] : (Scenario, CallTrap.None);
         bool hasStandbys = Scenario is ServiceScenario.LeavingStandbys or ServiceScenario.LaggingStandbys;
+        HasOwnStore = IsPair && seed / PairSeeds % 2 == 1 && Scenario != ServiceScenario.LeavingStandbys;
         IsDiamond = (random.Chance(hasStandbys ? 0.2 : 0.5) || IsRace) && !IsPair;
         (HasReaders, AwaitsSlots) = (random.Chance(0.25) && !HasWaits && !IsRace && !IsPair, random.Chance(0.4));
         Applications = IsDiamond
             ? [Draw("shop", "billing", "depot"), Draw("billing", "bank"), Draw("depot", "bank"), Draw("bank")]
-            : IsPair ? [Draw("shop", "bank"), Draw("bank")]
+            : IsPair ? [WithStore(Draw("shop", "bank")), Draw("bank")]
             : [Draw("shop", "billing"), Draw("billing", "bank"), Draw("bank")];
         Resilience = HasWaits || IsRace ? Resilience.None : random.Pick(Enum.GetValues<Resilience>());
         (RemovesMarks, ReusesPorts, HandlesErrors) = (random.Chance(0.2), random.Chance(0.3), random.Chance(0.3));
@@ -179,6 +180,9 @@ internal sealed class ServicePlan
     /// <summary>True with one caller and one service. The caller's database decides most of their calls.</summary>
     public bool IsPair { get; }
 
+    /// <summary>True if the caller of a pair has its store in a database that its transactions do not use.</summary>
+    public bool HasOwnStore { get; }
+
     public CallTrap Trap { get; }
 
     /// <summary>The first application is no service.</summary>
@@ -218,11 +222,14 @@ internal sealed class ServicePlan
 
     public override string ToString() =>
         $"{Scenario}: {(IsDiamond ? "diamond" : IsPair ? "pair" : "chain")}; resilience {Resilience}"
-        + (Trap == CallTrap.None ? "" : $"; trap {Trap}")
+        + (Trap == CallTrap.None ? "" : $"; trap {Trap}") + (HasOwnStore ? "; a store of its own" : "")
         + (Overloading is { } how ? $"; the service {how}" : "")
         + (RequestFaults > 0 && HttpFaults is [var fault] ? $"; only {fault}" : "")
         + (!IsHarmless && !IsRace && Handlings is [var handling] ? $"; handlers {handling}" : "")
         + (RemovesMarks ? "; marks removed" : "; marks kept") + (ReusesPorts ? "; reused ports" : "")
         + (HandlesErrors ? "; error middleware" : "") + (HasReaders ? "; with readers" : "")
         + (AwaitsSlots ? "; awaits free slots" : "") + $"; {string.Join("; ", Applications)}";
+
+    private ApplicationPlan WithStore(ApplicationPlan caller) =>
+        HasOwnStore ? caller with { Databases = [new("shop_store", true), .. caller.Databases] } : caller;
 }

@@ -98,7 +98,8 @@ internal sealed class ServiceWorkload(Deployment world, Replica replica, CcrRunt
     private async Task UseDatabasesAsync(Attempt attempt, CancellationToken cancel)
     {
         bool contends = !attempt.Call.IsPlain && Random.Chance(0.1);
-        foreach (DatabasePlan database in Application.Databases)
+        List<DatabasePlan> all = Application.Databases;
+        foreach (DatabasePlan database in world.Plan.Services!.IsPair ? all[^1..] : all)
         {
             if (Random.Chance(0.2) || replica.IsStaging)
             {

@@ -163,9 +163,10 @@ internal sealed class Deployment : IServerClock
             Transcript.Count("statements for standalone branches");
         }
 
-        if (request.Text.Contains("/s2'", StringComparison.Ordinal))
+        if (CallTraps.IsOfCall(request.Text))
         {
-            Transcript.Count("statements for branches that a caller decides");
+            bool isStore = request.Text.Contains("/s20'", StringComparison.Ordinal);
+            Transcript.Count($"statements for branches that a caller decides {(isStore ? "in" : "outside")} its store");
         }
     }
 

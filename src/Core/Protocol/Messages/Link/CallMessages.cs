@@ -7,9 +7,11 @@ namespace Ccr.Core.Protocol.Messages.Link;
 
 /// <summary>A transaction with one service, which the caller's database decides (ADR 0051).</summary>
 /// <param name="Action">The transaction. Its owner is the caller's slot.</param>
-/// <param name="CallerLog">The <see cref="LogIdentity.Hash"/> of that slot's log, whose store decides.</param>
+/// <param name="CallerLog">The <see cref="LogIdentity.Hash"/> of that slot's log.</param>
 /// <param name="Service">The manager under which the service has prepared its branch.</param>
-internal sealed record CallName(AtomicActionId Action, ulong CallerLog, ManagerIdentity Service) : IBerValue
+/// <param name="Place">Identifies the caller's database that decides. 0 is the one with the log store.</param>
+internal sealed record CallName(AtomicActionId Action, ulong CallerLog, ManagerIdentity Service, long Place)
+    : IBerValue
 {
     /// <inheritdoc/>
     public void Write(BerWriter writer, int tag)
@@ -18,6 +20,7 @@ internal sealed record CallName(AtomicActionId Action, ulong CallerLog, ManagerI
         writer.WriteAction(C0, Action);
         writer.WriteInteger(C1, (long)CallerLog);
         writer.WriteIdentity(C2, Service);
+        writer.WriteInteger(C3, Place);
         writer.End(mark);
     }
 
@@ -29,7 +32,8 @@ internal sealed record CallName(AtomicActionId Action, ulong CallerLog, ManagerI
         }
 
         BerReader inner = reader.Enter(tag);
-        CallName value = new(inner.ReadAction(C0), (ulong)inner.ReadNatural(C1), inner.ReadIdentity(C2));
+        CallName value = new(
+            inner.ReadAction(C0), (ulong)inner.ReadNatural(C1), inner.ReadIdentity(C2), inner.ReadNatural(C3));
         inner.End();
         return value;
     }
@@ -47,7 +51,7 @@ internal enum CallTopic
     Prepared,
 }
 
-/// <summary>A question that any replica of an application can answer from the database of its log store.</summary>
+/// <summary>A question that any replica of an application can answer from its databases.</summary>
 /// <param name="Topic">What is asked.</param>
 /// <param name="Call">Null for <see cref="CallTopic.Prepared"/>.</param>
 internal sealed record CallQuestion(CallTopic Topic, CallName? Call) : IBerValue
@@ -168,18 +172,28 @@ internal enum DecidedBy
 /// The superior offers its database before C-PREPARE-RI, and the subordinate accepts that before C-READY-RI. The
 /// superior can take the offer back until it decides. The subordinate then confirms that after its log-ready.
 /// </summary>
-internal sealed record DeciderData(long Association, DecidedBy By) : AssociationMessage(Association)
+/// <param name="Association">The branch's association.</param>
+/// <param name="By">Who decides.</param>
+/// <param name="Place">In an offer, the <see cref="CallName.Place"/>.</param>
+internal sealed record DeciderData(long Association, DecidedBy By, long Place = 0) : AssociationMessage(Association)
 {
     private protected override int Alternative => 7;
 
     private protected override void WriteFields(BerWriter writer)
     {
         base.WriteFields(writer);
-        int content = writer.Begin(C1);
-        writer.WriteEnumerated(C5, (int)By);
+        int content = writer.Begin(C1), decider = writer.Begin(C5);
+        writer.WriteEnumerated(C0, (int)By);
+        writer.WriteInteger(C1, Place);
+        writer.End(decider);
         writer.End(content);
     }
 
-    internal static DeciderData Read(long association, ref BerReader content) =>
-        new(association, (DecidedBy)content.ReadEnum(C5, (int)DecidedBy.Logs));
+    internal static DeciderData Read(long association, ref BerReader content)
+    {
+        BerReader inner = content.Enter(C5);
+        DeciderData value = new(association, (DecidedBy)inner.ReadEnum(C0, (int)DecidedBy.Logs), inner.ReadNatural(C1));
+        inner.End();
+        return value;
+    }
 }

@@ -113,7 +113,7 @@ internal sealed record Prepared(AtomicActionId Action, BranchId? Branch, IReadOn
     public IReadOnlyList<ApplicationBranch> Branches { get; init => field = ValueList.Of(value); }
         = ValueList.Of(Branches);
 
-    /// <summary>The only branch's name leads recovery to the database of <see cref="Prepare.Caller"/>.</summary>
+    /// <summary>The only branch's name leads recovery to the database of <see cref="Prepare.Offer"/>.</summary>
     public bool NamesCaller { get; init; }
 
     private protected override int Alternative => 45;

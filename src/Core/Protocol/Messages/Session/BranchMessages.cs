@@ -1,3 +1,4 @@
+using Ccr.Core.Protocol.Messages.Link;
 using Ccr.Core.Protocol.Messages.Profile;
 using Ccr.Protocol.Ber;
 using Ccr.Protocol.Names;
@@ -29,21 +30,21 @@ internal sealed record Begun(string Server, AtomicActionId Action, BranchId Bran
 internal sealed record Prepare(string Server, AtomicActionId Action, BranchId Branch)
     : BranchMessage(Server, Action, Branch)
 {
-    /// <summary>The root, if it has offered its database as the decider of this Server's only branch.</summary>
-    public ManagerIdentity? Caller { get; init; }
+    /// <summary>Set if the root has offered its database as the decider of this Server's only branch.</summary>
+    public CallName? Offer { get; init; }
 
     private protected override int Alternative => 19;
 
     private protected override void WriteFields(BerWriter writer)
     {
         base.WriteFields(writer);
-        writer.WriteOptionalIdentity(C3, Caller);
+        Offer?.Write(writer, C3);
     }
 
     internal static Prepare Read(ref BerReader reader) => new(
         reader.ReadServerName(C0), reader.ReadAction(C1), reader.ReadBranch(C2))
     {
-        Caller = reader.ReadOptionalIdentity(C3),
+        Offer = CallName.ReadOptional(ref reader, C3),
     };
 }
 

@@ -19,7 +19,11 @@ internal enum OfferStep
 }
 
 /// <summary>A step of a Client whose database decides a call to a service (ADR 0051).</summary>
-internal sealed record OfferDecision(long Reference, AtomicActionId Action, OfferStep Step)
+/// <param name="Reference">The request's number.</param>
+/// <param name="Action">The transaction.</param>
+/// <param name="Step">What the Client does.</param>
+/// <param name="Place">In an offer, the <see cref="CallName.Place"/>.</param>
+internal sealed record OfferDecision(long Reference, AtomicActionId Action, OfferStep Step, long Place = 0)
     : SessionMessage, IReferenceMessage, IActionMessage
 {
     private protected override int Alternative => 68;
@@ -29,10 +33,12 @@ internal sealed record OfferDecision(long Reference, AtomicActionId Action, Offe
         writer.WriteInteger(C0, Reference);
         writer.WriteAction(C1, Action);
         writer.WriteEnumerated(C2, (int)Step);
+        writer.WriteInteger(C3, Place);
     }
 
-    internal static OfferDecision Read(ref BerReader reader) =>
-        new(reader.ReadNatural(C0), reader.ReadAction(C1), (OfferStep)reader.ReadEnum(C2, (int)OfferStep.Leave));
+    internal static OfferDecision Read(ref BerReader reader) => new(
+        reader.ReadNatural(C0), reader.ReadAction(C1), (OfferStep)reader.ReadEnum(C2, (int)OfferStep.Leave),
+        reader.ReadNatural(C3));
 }
 
 /// <summary>Answers <see cref="OfferDecision"/>, unless the transaction is rolled back.</summary>
