@@ -22,17 +22,17 @@ internal sealed record Figure(
     /// <summary>The range of the middle half of the turns' ratios. Null if there were no turns.</summary>
     internal (double Low, double High)? MiddleHalf { get; init; }
 
-    /// <summary>Null for a figure that docs/reference/FIGURES.md does not show.</summary>
+    /// <summary>Null for a figure that docs/reference/performance.md does not show.</summary>
     internal PageCell? Cell { get; private init; }
 
     /// <summary>
-    /// Shows the ratio in the row of docs/reference/FIGURES.md with this label. Null shows it nowhere.
+    /// Shows the ratio in the row of docs/reference/performance.md with this label. Null shows it nowhere.
     /// </summary>
     internal Figure RatioInRow(string? label) =>
         label is null ? this : this with { Cell = PageCell.OfRatio(label, Ratio!.Value, MiddleHalf) };
 
     /// <summary>
-    /// Shows the value in the row of docs/reference/FIGURES.md with this label. Null shows it nowhere.
+    /// Shows the value in the row of docs/reference/performance.md with this label. Null shows it nowhere.
     /// </summary>
     internal Figure ValueInRow(string? label) =>
         label is null ? this : this with { Cell = PageCell.OfValue(label, Value, Unit) };

@@ -82,7 +82,7 @@ async Task RunWithTableAsync()
     table!.Print();
     if (rows.Count > 0 && !ReplicaServers.IsQuick)
     {
-        Console.WriteLine($"\nRows of docs/reference/FIGURES.md:\n{string.Join('\n', rows)}");
+        Console.WriteLine($"\nRows of docs/reference/performance.md:\n{string.Join('\n', rows)}");
     }
 }
 

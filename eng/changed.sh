@@ -5,7 +5,7 @@
 changed() {
   [ -f "$1" ] || return 0
   [ -n "$(find src asn1 bench demo samples tests eng Ccr.sln Directory.* global.json \
-    docs/reference/CCRCTL.md docs/operations/DBA.md docs/internals/WIRE.md \
+    docs/reference/ccrctl.md docs/operations/database-setup.md docs/internals/WIRE.md \
     \( -path "tests/*.md" -o -path tests/costs.tsv -o -path tests/parts.txt \) -prune \
     -o -newer "$1" -print 2>/dev/null | head -n 1)" ]
 }

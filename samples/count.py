@@ -1,4 +1,4 @@
-# Counts for ever, five numbers a second. docs/artemis/ARTEMIS.md kills it, and lets it go on.
+# Counts for ever, five numbers a second. docs/artemis/getting-started.md kills it, and lets it go on.
 import itertools
 import time
 

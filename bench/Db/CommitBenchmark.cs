@@ -154,7 +154,7 @@ internal sealed class CommitBenchmark(string name, string summary, params Commit
         /// <summary>The bytes and the 99th percentile are compared too.</summary>
         public bool HasDetails { get; init; }
 
-        /// <summary>The label of its row in docs/reference/FIGURES.md, if it has one.</summary>
+        /// <summary>The label of its row in docs/reference/performance.md, if it has one.</summary>
         public string? Row { get; init; }
 
         public IEnumerable<Figure> FiguresOf(List<Dictionary<string, CommitTurn>> rounds, int clients)

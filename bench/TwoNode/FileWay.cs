@@ -9,7 +9,7 @@ namespace Ccr.Bench.TwoNode;
 
 /// <summary>
 /// The files of tokyo and osaka, and the program file-ways of TestApp that changes them. It does that by hand, or
-/// through two ccr-node processes as in docs/nodes/FIRST-NODES.md.
+/// through two ccr-node processes as in docs/nodes/getting-started.md.
 /// </summary>
 internal sealed class FileWay(string root) : IAsyncDisposable
 {

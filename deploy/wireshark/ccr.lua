@@ -1,4 +1,4 @@
--- Wireshark dissector for OSI CCR (ISO/IEC 9805-1) over RFC 1006. See docs/nodes/OSI.md.
+-- Wireshark dissector for OSI CCR (ISO/IEC 9805-1) over RFC 1006. See docs/nodes/osi.md.
 -- Wireshark decodes the layers up to ACSE. This file adds the APDUs, and recognizes associations on any TCP port.
 
 local ccr = Proto("ccr", "OSI Commitment, Concurrency and Recovery")

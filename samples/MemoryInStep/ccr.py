@@ -136,7 +136,7 @@ class Manager:
         return self._title(0) + tlv(2, name, False)
 
     def gid(self, action, name):
-        """What the branch is called in PostgreSQL: docs/reference/servers.md#names-of-prepared-transactions."""
+        """What the branch is called in PostgreSQL: docs/operations/database-setup.md#names-of-prepared-transactions."""
         suffix = elements(action)[2]
         epoch, counter = int.from_bytes(suffix[:4], "big"), int.from_bytes(suffix[4:], "big")
         return f"ccr1/{self.node}/c{base36(epoch)}.{base36(counter)}/~/~/{base64url(self.log)}/" \

@@ -1,4 +1,4 @@
-# Standalone nodes. They need the Secret ccr-tls first. See docs/operations/KUBERNETES.md.
+# Standalone nodes. They need the Secret ccr-tls first. See docs/operations/kubernetes.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,4 +1,4 @@
-# Replicas of a shop, the service that it calls, and their databases. See docs/operations/KUBERNETES.md.
+# Replicas of a shop, the service that it calls, and their databases. See docs/operations/kubernetes.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: shop

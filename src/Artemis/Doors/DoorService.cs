@@ -4,7 +4,7 @@ namespace Ccr.Artemis;
 
 /// <summary>
 /// The main loop of a group's door process. That process outlives the program and its checkpoint server, so that
-/// clients see only a pause when those are killed (docs/artemis/DOORS.md).
+/// clients see only a pause when those are killed (docs/artemis/failover.md).
 /// </summary>
 internal sealed class DoorService : IDisposable
 {

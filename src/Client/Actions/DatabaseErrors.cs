@@ -25,7 +25,7 @@ internal enum ErrorKind
 }
 
 /// <summary>
-/// The table of each engine's errors. docs/reference/CONNECTIONS.md shows it, and a test compares the two.
+/// The table of each engine's errors. docs/dotnet/databases.md shows it, and a test compares the two.
 /// </summary>
 internal static class DatabaseErrors
 {

@@ -109,7 +109,7 @@ internal sealed class EndByDatabase(AtomicAction action, EnlistedPhases phases, 
 
         action.Client.Host.Declined.Note(name, isDeclined: true);
         action.Client.Lines.InformOnce($"The managers' logs decide calls to {name}, which takes more flushes. "
-            + "docs/reference/services.md says when the caller's database can decide.");
+            + "docs/dotnet/services.md says when the caller's database can decide.");
         return null;
     }
 

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Ccr.Client;
 
 /// <summary>
-/// The thresholds of problems (docs/operations/TROUBLESHOOTING.md), and the formats of their quantities.
+/// The thresholds of problems (docs/operations/troubleshooting.md), and the formats of their quantities.
 /// </summary>
 internal static class HealthLimits
 {

@@ -1,6 +1,6 @@
 namespace Ccr.Client;
 
-/// <summary>The kinds of health problems. Alert rules rely on them, and TROUBLESHOOTING.md explains each.</summary>
+/// <summary>The kinds of health problems. Alert rules rely on them, and troubleshooting.md explains each.</summary>
 internal static class ProblemKinds
 {
     public const string InDoubt = "in-doubt";

@@ -5,7 +5,7 @@ namespace Ccr.Client;
 
 /// <summary>
 /// Every member and type of another assembly that Ccr finds by name. The directory Table has the rows. One test rejects
-/// any other lookup, and another compares the rows with docs/reference/hosting.md.
+/// any other lookup, and another compares the rows with docs/dotnet/hosting.md.
 /// </summary>
 internal static class NameTable
 {

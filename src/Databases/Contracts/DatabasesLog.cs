@@ -81,7 +81,7 @@ internal static partial class DatabasesLog
         1196, LogLevel.Warning,
         "Database {Name}: the server rejects PostgreSQL's WAL functions, as some hosted ones do. Transactions and "
             + "recovery work. But Ccr cannot prove that a failover has lost nothing, and may not notice one that has "
-            + "lost writes. Fail over only to a synchronous standby (docs/reference/PLATFORMS.md).")]
+            + "lost writes. Fail over only to a synchronous standby (docs/reference/platforms.md).")]
     public static partial void WalFunctionsRejected(ILogger logger, string name);
 
     /// <summary><c>FailoversLoseNothingIn</c> names a database that the application does not have.</summary>
@@ -103,7 +103,7 @@ internal static partial class DatabasesLog
         "Database {Name}: commits are not known to wait for every standby, so a failover can leave rows locked or "
             + "report damage until a person acts. If only a synchronous standby is ever promoted, as by Patroni in "
             + "synchronous mode, add this database to the setting Ccr:FailoversLoseNothingIn "
-            + "(docs/operations/DBA.md).")]
+            + "(docs/operations/database-setup.md).")]
     public static partial void FailoverUnproven(ILogger logger, string name);
 
     /// <summary>A branch from an outage of the log store was finished.</summary>

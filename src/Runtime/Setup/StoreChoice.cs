@@ -63,7 +63,7 @@ internal sealed record StoreChoice(StoreKind Kind, StoreRule Rule, string Subjec
     private string Clause => Printable.Clause(Detail).ReplaceLineEndings(" ");
 
     /// <summary>
-    /// The table in docs/reference/store.md. It depends only on its arguments, so all replicas agree.
+    /// The table in docs/operations/replicas.md. It depends only on its arguments, so all replicas agree.
     /// </summary>
     /// <param name="program">The program's settings.</param>
     /// <param name="answers">Those of its databases, in their order. Null before they were asked.</param>

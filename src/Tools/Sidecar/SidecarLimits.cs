@@ -1,6 +1,6 @@
 namespace Ccr.Sidecar;
 
-/// <summary>The limits that docs/reference/sidecar.md states.</summary>
+/// <summary>The limits that docs/sidecar/programs.md states.</summary>
 internal static class SidecarLimits
 {
     /// <summary>The connections of each port, and of the control socket.</summary>

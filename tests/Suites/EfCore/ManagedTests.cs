@@ -121,7 +121,7 @@ public sealed class ManagedTests(Server server)
             $"--ConnectionStrings:shared={server.At("tenants")};Username=shop");
 
         Assert.Contains(
-            $"```text\n{printed}```", await File.ReadAllTextAsync(Programs.PathOf("Root") + "docs/dotnet/TENANTS.md"));
+            $"```text\n{printed}```", await File.ReadAllTextAsync(Programs.PathOf("Root") + "docs/dotnet/tenants.md"));
     }
 
     private async Task<Shop> WithSchemasAsync(Action<NpgsqlDataSourceBuilder>? configure = null)

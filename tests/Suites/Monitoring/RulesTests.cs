@@ -30,7 +30,7 @@ public sealed class RulesTests
     /// <summary>It leaves out the plural names, which are older copies.</summary>
     [Fact]
     public void The_manual_lists_every_metric() => GeneratedTable.Check(
-        "docs/reference/METRICS.md", "metrics", ["Metric", "Meaning"],
+        "docs/reference/metrics.md", "metrics", ["Metric", "Meaning"],
         Instruments().Where(one => !one.Name.StartsWith("ccr.transactions.", StringComparison.Ordinal))
             .Select(one => new[] { $"`{PrometheusExporter.NameOf(one)}`", one.Description! })
             .DistinctBy(row => row[0]).OrderBy(row => row[0], StringComparer.Ordinal));

@@ -94,8 +94,8 @@ tests:
               { job: a, ccr_node: shop, ccr_kind: database-unreachable, ccr_severity: critical, severity: critical }
             exp_annotations:
               summary: "shop: A database does not respond. Database: stock."
-              runbook: operations/TROUBLESHOOTING.md#database-unreachable
-              runbook_url: https://wiki.example.com/ccr/operations/TROUBLESHOOTING.md#database-unreachable
+              runbook: operations/troubleshooting.md#database-unreachable
+              runbook_url: https://wiki.example.com/ccr/operations/troubleshooting.md#database-unreachable
   - interval: 1m
     input_series:
       - { series: 'ccr_problems{ccr_node="tokyo",ccr_kind="peer-unreachable",ccr_severity="warning"}', values: 1x5 }
@@ -107,6 +107,6 @@ tests:
           - exp_labels: { ccr_node: tokyo, ccr_kind: peer-unreachable, ccr_severity: warning, severity: warning }
             exp_annotations:
               summary: "tokyo: A peer does not respond. Peer: osaka."
-              runbook: operations/TROUBLESHOOTING.md#peer-unreachable
+              runbook: operations/troubleshooting.md#peer-unreachable
               runbook_url:
                 ""

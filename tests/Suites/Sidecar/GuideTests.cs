@@ -9,7 +9,7 @@ namespace Ccr.Sidecar.Tests;
 [Trait("Category", "Integration")]
 public sealed class GuideTests
 {
-    private const string Guide = "docs/sidecar/LANGUAGES.md";
+    private const string Guide = "docs/sidecar/getting-started.md";
 
     [Fact]
     public void The_code_is_taken_from_the_samples()

@@ -7,9 +7,9 @@ public sealed partial class BudgetTests
 {
     private static readonly string[] PathToProduction =
     [
-        "README.md", "docs/CHOOSING.md", "docs/dotnet/GETTING-STARTED.md", "docs/CONCEPTS.md", "docs/GUARANTEES.md",
-        "docs/dotnet/TRANSACTIONS.md", "docs/dotnet/DATABASES.md", "docs/operations/DBA.md",
-        "docs/operations/PRODUCTION.md",
+        "README.md", "docs/choosing.md", "docs/dotnet/getting-started.md", "docs/concepts.md", "docs/guarantees.md",
+        "docs/dotnet/transactions.md", "docs/dotnet/databases.md", "docs/operations/database-setup.md",
+        "docs/operations/checklist.md",
     ];
 
     [Fact]
@@ -18,12 +18,12 @@ public sealed partial class BudgetTests
     [Fact]
     public void The_path_to_production_needs_at_most_ten_terms()
     {
-        string terms = ManualPage.Read("docs/CONCEPTS.md").Split("\n## Ten terms")[1].Split("\n## ")[0];
+        string terms = ManualPage.Read("docs/concepts.md").Split("\n## Ten terms")[1].Split("\n## ")[0];
         Assert.InRange(terms.Split('\n').Count(line => line.StartsWith("| ", StringComparison.Ordinal)) - 1, 1, 10);
         Finding.None(
             from page in PathToProduction
             from term in InternalTerm().Matches(Code().Replace(Text(page), ""))
-            select $"{page}: '{term.Value}' is not among the terms of CONCEPTS.md");
+            select $"{page}: '{term.Value}' is not among the terms of concepts.md");
     }
 
     private static void AtMost(int budget, IEnumerable<string> pages)

@@ -5,7 +5,7 @@ namespace Ccr.Style.Tests;
 /// <summary>Each figure stands in a row of a table. Only the README repeats some.</summary>
 public sealed partial class FiguresPageTests
 {
-    private static readonly string[] Lines = ManualPage.Read("docs/reference/FIGURES.md").Split('\n');
+    private static readonly string[] Lines = ManualPage.Read("docs/reference/performance.md").Split('\n');
 
     [Fact]
     public void No_factor_stands_outside_the_rows() =>
@@ -17,7 +17,7 @@ public sealed partial class FiguresPageTests
         string[] repeated = FactorsOf(ManualPage.Read("README.md"));
         Assert.NotEmpty(repeated);
         Finding.None(
-            repeated.Except(Lines.SelectMany(FactorsOf)).Select(one => $"docs/reference/FIGURES.md lacks {one}"));
+            repeated.Except(Lines.SelectMany(FactorsOf)).Select(one => $"docs/reference/performance.md lacks {one}"));
     }
 
     private static string[] FactorsOf(string text) => [.. Factor().Matches(text).Select(match => match.Value)];

@@ -31,7 +31,7 @@ public sealed class JoiningPageTests
         ];
 
         GeneratedTable.Check(
-            "docs/reference/joining.md", "joining",
+            "docs/dotnet/transactions.md", "joining",
             ["Code", "`RunAsync`", "Scope", "Entered"],
             from row in rows
             let name = FullNames.GetValueOrDefault(row.Way, row.Way)

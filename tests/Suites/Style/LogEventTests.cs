@@ -7,7 +7,7 @@ namespace Ccr.Style.Tests;
 /// <summary>Alerts rely on the IDs and names of log events, and on the kinds of problems.</summary>
 public sealed partial class LogEventTests
 {
-    private const string Page = "docs/reference/LOG-EVENTS.md";
+    private const string Page = "docs/reference/log-events.md";
 
     private static IEnumerable<SourceFile> Product => Repository.CSharp.Where(file => file.IsIn("src"));
 
@@ -51,7 +51,7 @@ public sealed partial class LogEventTests
     [Fact]
     public void Every_kind_of_problem_has_a_section()
     {
-        string page = TextOf("docs/operations/TROUBLESHOOTING.md");
+        string page = TextOf("docs/operations/troubleshooting.md");
         MatchCollection kinds = Constant().Matches(TextOf("src/Common/Health/ProblemKinds.cs"));
 
         Assert.NotEmpty(kinds);

@@ -1,6 +1,6 @@
 namespace Ccr.Artemis.Checkpoints.Processes;
 
-/// <summary>Decides which ends of a process are crashes (docs/reference/artemis-service.md).</summary>
+/// <summary>Decides which ends of a process are crashes (docs/artemis/service.md).</summary>
 internal static class CrashRule
 {
     internal const int BySignal = 128;

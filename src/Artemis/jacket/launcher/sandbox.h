@@ -1,4 +1,4 @@
-/* The sandbox of a trial restore: see docs/reference/artemis-trial-restore.md. */
+/* The sandbox of a trial restore: see docs/artemis/service.md. */
 #ifndef CCR_JACKET_SANDBOX_H
 #define CCR_JACKET_SANDBOX_H
 

@@ -1,7 +1,7 @@
 /*
  * Options of sockets: without its time limit a restored socket would wait for ever, without TCP_NODELAY a server would
  * answer late. Sizes of buffers are given back only where the program had set them: the kernel tells the double.
- * The table of docs/reference/artemis-support.md names those that make a checkpoint refused.
+ * The table of docs/artemis/supported-programs.md names those that make a checkpoint refused.
  */
 #define _GNU_SOURCE
 #include "socket_options.h"

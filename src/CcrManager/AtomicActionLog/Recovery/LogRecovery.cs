@@ -16,7 +16,7 @@ internal sealed class LogRecovery
     /// <summary>Ends the error for a log that has lost records. A backup would lack the later decisions.</summary>
     internal const string LostRecordsAdvice =
         "Do not restore the log from a backup. If the node's current log exists elsewhere, start the node there. "
-        + "Otherwise run 'ccrctl node new-log --data DIR' for its data directory (docs/operations/TROUBLESHOOTING.md). "
+        + "Otherwise run 'ccrctl node new-log --data DIR' for its data directory (docs/operations/troubleshooting.md). "
         + "Nothing was changed.";
 
     private readonly LogFiles _files;

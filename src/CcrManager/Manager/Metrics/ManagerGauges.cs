@@ -6,7 +6,7 @@ using Ccr.Protocol.Messages;
 namespace Ccr.CcrManager;
 
 /// <summary>
-/// The observable instruments (docs/reference/METRICS.md). They show the health report, and cost nothing between
+/// The observable instruments (docs/reference/metrics.md). They show the health report, and cost nothing between
 /// collections.
 /// </summary>
 internal static class ManagerGauges

@@ -2,7 +2,7 @@ namespace Ccr.CcrManager.Sessions;
 
 /// <summary>
 /// How many may be connected to one manager's own socket. Each kind has places of its own, so that no crowd of one kind
-/// keeps another out: an operator gets in, whatever Clients do (docs/reference/CCRCTL.md, Limits).
+/// keeps another out: an operator gets in, whatever Clients do (docs/reference/ccrctl.md, Limits).
 /// </summary>
 internal static class SessionLimits
 {

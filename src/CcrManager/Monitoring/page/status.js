@@ -37,7 +37,7 @@ const problem = one => html('div', { class: 'problem', 'data-key': one.subject }
     one.ageMs >= 0 && html('span', { class: 'muted' }, ` for ${age(one.ageMs)}`)),
   html('p', {}, one.cause),
   command(one.command),
-  muted(`What to do, and what not: docs/operations/TROUBLESHOOTING.md#${one.kind}`));
+  muted(`What to do, and what not: docs/operations/troubleshooting.md#${one.kind}`));
 
 /** Problems of one kind are folded, so that fifty peers do not hide a full disk. */
 export const problemList = ({ problems }) => [...Map.groupBy(problems, one => one.kind)].map(([kind, all]) => {

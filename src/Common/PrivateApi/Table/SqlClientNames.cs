@@ -25,7 +25,7 @@ internal static class SqlClientNames
         Tries = Driver.Property($"{Package}.SqlRetryLogicBase, {Package}", "NumberOfTries", "Int32").Since(3);
 
     public static readonly LibraryUse Outcomes = Rows.Guarantee(
-        "[Tells a commit from a rollback](../dotnet/SQL-SERVER.md#when-the-transaction-ends-early).",
+        "[Tells a commit from a rollback](../dotnet/other-databases.md#when-the-transaction-ends-early).",
         "The outcome of a transaction that has ended early is unknown.");
 
     public static readonly NamedMember

@@ -76,10 +76,10 @@ internal static class DecisionTableSetup
             { HasTable: true } => $"The role {role} may not use the table ccr.decisions. Its owner can run: {grants}",
             { MayCreate: false } =>
                 $"The role {role} may not create the table ccr.decisions. A DBA can create it ({script}, "
-                + $"docs/operations/DBA.md), and then run: {grants}",
+                + $"docs/operations/database-setup.md), and then run: {grants}",
             { PublishesAll: true } when !isAskedFor =>
                 "It publishes all its tables, and a new one would stop the subscribers that lack it. Create the table "
-                + $"ccr.decisions there and here (docs/operations/DBA.md). The script comes from '{script}'.",
+                + $"ccr.decisions there and here (docs/operations/database-setup.md). The script comes from '{script}'.",
             _ => null,
         };
     }

@@ -62,7 +62,7 @@ internal sealed class MessageTables(
         {
             throw Unusable(
                 $"{Printable.Clause(e.Message)}. A DBA can create them, and grant SELECT, INSERT, UPDATE and DELETE on "
-                + $"them (docs/operations/DBA.md). The script comes from '{SetupCommand(connection)}'.", e);
+                + $"them (docs/operations/database-setup.md). The script comes from '{SetupCommand(connection)}'.", e);
         }
 
         await CheckVersionAsync(connection, cancel).ConfigureAwait(false);
@@ -86,7 +86,7 @@ internal sealed class MessageTables(
         {
             throw Unusable(
                 "The database publishes all its tables, and a new one would stop the subscribers that lack it. Create "
-                + $"them there and here (docs/operations/DBA.md). The script comes from '{SetupCommand(connection)}'.");
+                + $"them there and here (docs/operations/database-setup.md). The script comes from '{SetupCommand(connection)}'.");
         }
 
         if (await sql.WhyHidingAsync(connection, Names, cancel).ConfigureAwait(false) is { } why)

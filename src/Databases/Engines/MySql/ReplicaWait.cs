@@ -83,7 +83,7 @@ internal sealed class ReplicaWait(XaDatabase database)
     private static ExplainedException NoTable(Exception? cause) => new(RefusalCode.NotPermitted,
         "rpl_semi_sync_master_wait_point is AFTER_COMMIT, so XA PREPARE does not wait for the replica, and a failover "
         + "could split the transaction. Set it to AFTER_SYNC, also on the replicas. Or create the table ccr_decisions "
-        + "with its grants (docs/operations/DBA.md), through which Ccr can wait.", cause);
+        + "with its grants (docs/operations/database-setup.md), through which Ccr can wait.", cause);
 
     private void CloseIfIdle()
     {

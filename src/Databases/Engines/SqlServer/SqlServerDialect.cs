@@ -7,7 +7,7 @@ using Ccr.Databases.Engines.SqlServer;
 
 namespace Ccr.Resources.Xa;
 
-/// <summary>SQL Server 2016 and later, through Microsoft.Data.SqlClient (docs/dotnet/SQL-SERVER.md).</summary>
+/// <summary>SQL Server 2016 and later, through Microsoft.Data.SqlClient (docs/dotnet/other-databases.md).</summary>
 internal sealed class SqlServerDialect : DecisionDialect, ISessionDialect
 {
     /// <summary>

@@ -61,7 +61,7 @@ internal sealed class TimelineWatch(XaDialect dialect)
             Volatile.Write(ref _warning,
                 $"The server has changed from timeline {before} to {after}: a standby was promoted, or a backup was "
                 + "restored. Unless commits waited for that standby, the latest transactions may be missing here and "
-                + "committed in other databases (docs/operations/DBA.md).");
+                + "committed in other databases (docs/operations/database-setup.md).");
         }
     }
 }

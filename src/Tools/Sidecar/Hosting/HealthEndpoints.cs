@@ -6,7 +6,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Ccr.Sidecar;
 
-/// <summary>The probes and the metrics, as docs/operations/KUBERNETES.md maps them in an application.</summary>
+/// <summary>The probes and the metrics, as docs/operations/kubernetes.md maps them in an application.</summary>
 /// <param name="services">The services of the sidecar's host.</param>
 /// <param name="isRunning">Returns false during the start and the stop.</param>
 /// <param name="fullPorts">The settings of the ports that are full when it is enumerated.</param>

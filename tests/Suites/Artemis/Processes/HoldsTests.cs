@@ -7,7 +7,7 @@ namespace Ccr.Artemis.Processes;
 
 /// <summary>
 /// What one process holds comes back as it was, or the checkpoint is refused and the program goes on unharmed: a
-/// program of tests/Programs/Artemis.Programs for each line of the tables in docs/artemis/ARTEMIS-SUPPORT.md.
+/// program of tests/Programs/Artemis.Programs for each line of the tables in docs/artemis/supported-programs.md.
 /// </summary>
 [Trait("Category", "Long")]
 public sealed class HoldsTests

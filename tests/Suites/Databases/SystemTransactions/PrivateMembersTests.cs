@@ -80,7 +80,7 @@ public sealed class PrivateMembersTests
         NameTable.Rows.GroupBy(
             use => $"{(use.IsGuarantee ? "guarantee" : "convenience")} | {use.Purpose} | {use.Without}",
             (text, uses) => $"| {string.Join(", ", uses.Select(use => use.Library))} | {text} |"),
-        File.ReadLines(Path.Combine(ThisBuild.RepositoryRoot, "docs/reference/hosting.md"))
+        File.ReadLines(Path.Combine(ThisBuild.RepositoryRoot, "docs/dotnet/hosting.md"))
             .SkipWhile(line => line != "| Library | Serves a | What Ccr does | Without the members |").Skip(2)
             .TakeWhile(line => line.Length > 0));
 

@@ -8,18 +8,18 @@ internal static class AllowedDifferences
     private const string Rejected = "InvalidOperationException orders(sales=)";
 
     [Scenario("north orders(sales=)")]
-    [Differs(Rejected, "reference/CONNECTIONS.md", "| `ConfigureDataSource` |")]
+    [Differs(Rejected, "dotnet/databases.md", "| `ConfigureDataSource` |")]
     public static Task ConfigureDataSource_with_a_search_path(Shop shop) =>
         ShowPathAsync(shop, source => source.ConnectionStringBuilder.SearchPath = "north");
 
     [Scenario("north orders(sales=)")]
-    [Differs(Rejected, "reference/CONNECTIONS.md", "| `ConfigureDataSource` |")]
+    [Differs(Rejected, "dotnet/databases.md", "| `ConfigureDataSource` |")]
     public static Task ConfigureDataSource_with_an_initializer(Shop shop) => ShowPathAsync(shop, source =>
         source.UsePhysicalConnectionInitializer(
             one => one.Execute("SET search_path = north"), one => one.ExecuteAsync("SET search_path = north")));
 
     [Scenario("")]
-    [Differs(Rejected, "reference/CONNECTIONS.md", "| A connection string before `UseCcr` |")]
+    [Differs(Rejected, "dotnet/databases.md", "| A connection string before `UseCcr` |")]
     public static async Task EnsureDeleted_after_an_earlier_string_for_another_database(Shop shop)
     {
         shop.Builder.Services.AddDbContext<OrdersContext>(options => options.UseNpgsql(shop.At("other")));
@@ -29,7 +29,7 @@ internal static class AllowedDifferences
     }
 
     [Scenario("orders(sales=) other(sales=1) stock(sales=1)")]
-    [Differs("TransactionAbortedException orders(sales=) other(sales=) stock(sales=)", "reference/CONNECTIONS.md",
+    [Differs("TransactionAbortedException orders(sales=) other(sales=) stock(sales=)", "dotnet/databases.md",
         "may write only if it is alone")]
     public static async Task A_scope_with_a_database_that_Ccr_does_not_know(Shop shop)
     {
@@ -40,7 +40,7 @@ internal static class AllowedDifferences
     }
 
     [Scenario("orders(sales=) other(sales=1) stock(sales=1)")]
-    [Differs("TransactionAbortedException orders(sales=) other(sales=) stock(sales=)", "dotnet/TESTS.md",
+    [Differs("TransactionAbortedException orders(sales=) other(sales=) stock(sales=)", "dotnet/testing.md",
         "both a replaced context and one of Ccr")]
     public static async Task RunAsync_with_a_replaced_context_and_one_of_Ccr(Shop shop)
     {
@@ -55,7 +55,7 @@ internal static class AllowedDifferences
     }
 
     [Scenario("Closed orders(sales=)")]
-    [Differs("InvalidCastException orders(sales=)", "dotnet/TRANSACTIONS.md", "Unable to cast object of type")]
+    [Differs("InvalidCastException orders(sales=)", "dotnet/transactions.md", "Unable to cast object of type")]
     public static async Task A_cast_to_NpgsqlConnection(Shop shop)
     {
         await shop.BuildAsync();
@@ -63,7 +63,7 @@ internal static class AllowedDifferences
     }
 
     [Scenario("orders(sales=)")]
-    [Differs(Rejected, "reference/CONNECTIONS.md", "| `ChangeDatabase` | Rejected")]
+    [Differs(Rejected, "dotnet/databases.md", "| `ChangeDatabase` | Rejected")]
     public static async Task ChangeDatabase(Shop shop)
     {
         await shop.BuildAsync();
@@ -73,7 +73,7 @@ internal static class AllowedDifferences
     }
 
     [Scenario("orders(sales=1)")]
-    [Differs(Rejected, "reference/CONNECTIONS.md", "A connection that was opened before the scope")]
+    [Differs(Rejected, "dotnet/databases.md", "A connection that was opened before the scope")]
     public static async Task A_lock_from_before_the_scope(Shop shop)
     {
         await shop.StartAsync();
@@ -84,7 +84,7 @@ internal static class AllowedDifferences
     }
 
     [Scenario("0 1 orders(sales=)")]
-    [Differs("1 " + Rejected, "reference/CONNECTIONS.md", "share one database session")]
+    [Differs("1 " + Rejected, "dotnet/databases.md", "share one database session")]
     public static async Task Uncommitted_rows_of_another_context_and_a_read_under_Suppress(Shop shop)
     {
         await shop.StartAsync();

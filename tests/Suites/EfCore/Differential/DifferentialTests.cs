@@ -63,7 +63,7 @@ internal sealed class ScenarioAttribute(string outcome) : Attribute
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class DiffersAttribute(string outcome, string page, string words) : Attribute
 {
-    public const string Tenants = "../docs/reference/tenants.md";
+    public const string Tenants = "../docs/dotnet/tenants.md";
 
     public string Outcome => outcome;
 

@@ -68,7 +68,7 @@ public sealed class SessionPlacesTests
     [Fact]
     public void ThePageNamesTheLimits()
     {
-        string page = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "CCRCTL.md"));
+        string page = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "ccrctl.md"));
         Assert.All(
             new[]
             {

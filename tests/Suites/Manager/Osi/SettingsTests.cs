@@ -57,7 +57,7 @@ public sealed class SettingsTests : IDisposable
     [Trait("Category", "Integration")]
     public async Task The_example_of_the_manual_is_read()
     {
-        string page = await File.ReadAllTextAsync(Path.Combine(ThisBuild.RepositoryRoot, "docs/nodes/OSI.md"));
+        string page = await File.ReadAllTextAsync(Path.Combine(ThisBuild.RepositoryRoot, "docs/nodes/osi.md"));
         string settings = await CheckAsync(page.Split("```json")[1].Split("```")[0], 0);
         Assert.Contains("Manager:Listen = 127.0.0.1:7401,osi:127.0.0.1:7102", settings);
         Assert.Contains("Manager:Partners:bank:Begins = tokyo.files", settings);

@@ -96,7 +96,7 @@ public sealed partial class TargetTests
     [Fact]
     public void The_manual_has_the_table_of_the_code()
     {
-        string page = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "CCRCTL.md"));
+        string page = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "ccrctl.md"));
         string[] rows = [.. page.Split("## The target of a command")[1].Split('\n').Where(IsRow).Take(2)];
         TargetRule[] rules = [TargetRule.Store, TargetRule.None];
         RootCommand root = CommandLine.Create(new Terminal(TextWriter.Null, TextWriter.Null, TextReader.Null, false));

@@ -4,7 +4,7 @@ namespace Ccr.Packages;
 internal static class Manual
 {
     public const string Readme = "README.md";
-    public const string Start = "docs/dotnet/GETTING-STARTED.md";
+    public const string Start = "docs/dotnet/getting-started.md";
     public const string Deploy = "deploy/README.md";
 
     /// <summary>The whole program of the README, and not the excerpt on its first screen.</summary>

@@ -19,7 +19,7 @@ public sealed class TemplateTests : IDisposable
     {
         Shell terminal = await ProjectAsync("xunit --xunit-version v3", "Ccr", "Ccr.Testing");
         string[] parts =
-            Manual.Fences("docs/dotnet/TESTS.md", "csharp")[0].Split("using Xunit;")[1].Split("sealed class");
+            Manual.Fences("docs/dotnet/testing.md", "csharp")[0].Split("using Xunit;")[1].Split("sealed class");
         await File.WriteAllTextAsync(Path.Combine(_user.Home, "app", "UnitTest1.cs"), $$"""
             using Ccr;
 

@@ -11,7 +11,7 @@ public sealed class RetryChoiceTests(Servers servers, ITestOutputHelper output) 
     [Fact]
     public void The_manual_shows_the_table_of_errors()
     {
-        string page = ManualPage.Read("docs/reference/CONNECTIONS.md");
+        string page = ManualPage.Read("docs/dotnet/databases.md");
         foreach ((string engine, ErrorKind kind, string[] codes) in DatabaseErrors.Table)
         {
             string meaning = kind switch

@@ -3,7 +3,7 @@ using Npgsql;
 
 namespace Ccr.Load.Tests;
 
-/// <summary>What docs/dotnet/TRANSACTIONS.md says about isolation.</summary>
+/// <summary>What docs/dotnet/transactions.md says about isolation.</summary>
 [Trait("Category", "Integration")]
 public sealed class IsolationTests(LoadServers servers) : LoadTest(servers)
 {

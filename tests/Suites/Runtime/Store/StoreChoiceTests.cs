@@ -2,7 +2,7 @@ using Ccr.Resources.Databases;
 
 namespace Ccr.Runtime.Tests;
 
-/// <summary>The table "Which store is used" in docs/reference/store.md.</summary>
+/// <summary>The table "Which store is used" in docs/operations/replicas.md.</summary>
 public sealed class StoreChoiceTests
 {
     private static readonly StoreSettings Plain = new(new(), ["orders", "stock", "third"]);
@@ -38,7 +38,7 @@ public sealed class StoreChoiceTests
     {
         string[][] table =
         [
-            .. File.ReadLines(Path.Combine(ThisBuild.RepositoryRoot, "docs/reference/store.md"))
+            .. File.ReadLines(Path.Combine(ThisBuild.RepositoryRoot, "docs/operations/replicas.md"))
                 .SkipWhile(line => line != "| The program | The log is in |").Skip(2).TakeWhile(line => line != "")
                 .Select(line => line.Split('|', StringSplitOptions.TrimEntries)),
         ];

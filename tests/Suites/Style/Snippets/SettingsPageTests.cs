@@ -13,7 +13,7 @@ using Ccr.SystemTransactions;
 
 namespace Ccr.Snippets;
 
-/// <summary>The tables of CONFIGURATION.md come from the classes of options: their summaries and defaults.</summary>
+/// <summary>The tables of settings.md come from the classes of options: their summaries and defaults.</summary>
 public sealed class SettingsPageTests
 {
     /// <summary>The page describes these once, for all services of a node.</summary>
@@ -36,7 +36,7 @@ public sealed class SettingsPageTests
             .ToDictionary(member => member.Attribute("name")!.Value, member => member.Element("summary"));
 
         GeneratedTable.Check(
-            "docs/reference/CONFIGURATION.md", options.Name, ["Setting", "Default", "Meaning"],
+            "docs/reference/settings.md", options.Name, ["Setting", "Default", "Meaning"],
             options.GetProperties().Where(IsSetting).Select(property => new[]
             {
                 $"`{property.Name}`", Text(property.Name, property.GetValue(defaults)),

@@ -38,7 +38,7 @@ public sealed class SettingsTests
     [Fact]
     public void Every_setting_stands_in_the_page()
     {
-        string page = ManualPage.Read("docs/reference/CONFIGURATION.md");
+        string page = ManualPage.Read("docs/reference/settings.md");
         Assert.All(
             Services.SelectMany(service => ServiceSettings.NamesOf(service.Options)),
             argument => Assert.Contains($"`{argument.Split(' ')[0][2..]}", page, StringComparison.OrdinalIgnoreCase));

@@ -60,7 +60,7 @@ public sealed partial class RuntimeFailoverTests(Site site) : IClassFixture<Site
     });
 
     private static Task<string> TypeAsync(DebianMachine machine, string verb) =>
-        machine.RunAsync("runuser -u ccr -- " + Site.Fence("docs/artemis/ARTEMIS-SERVICE.md", $"artemis {verb}")[0]);
+        machine.RunAsync("runuser -u ccr -- " + Site.Fence("docs/artemis/service.md", $"artemis {verb}")[0]);
 
     private Task<string> ListensAsync() => site.Tokyo.RunAsync("""
         listens() { read -r pid _ 2>&- <$group/member && nsenter -n -t $pid ss -ltn | grep :8080; }

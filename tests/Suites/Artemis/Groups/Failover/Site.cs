@@ -32,8 +32,8 @@ public sealed class Site : IAsyncLifetime
 
     internal DebianMachine Kyoto { get; } = new("kyoto", 3);
 
-    /// <summary>The commands of DOORS.md for kyoto, osaka and tokyo.</summary>
-    internal static IReadOnlyList<string> Manual => Fence("docs/artemis/DOORS.md", "artemis witness");
+    /// <summary>The commands of failover.md for kyoto, osaka and tokyo.</summary>
+    internal static IReadOnlyList<string> Manual => Fence("docs/artemis/failover.md", "artemis witness");
 
     /// <summary>The client script of this test; null for the shop's.</summary>
     internal string[]? Client { get; set; }
@@ -88,7 +88,7 @@ public sealed class Site : IAsyncLifetime
     /// <summary>Starts the unit on both machines, with the manual's configuration.</summary>
     internal Task StartUnitsAsync(string command) => OnPairAsync(async one =>
     {
-        string configuration = string.Join('\n', Fence("docs/artemis/ARTEMIS-SERVICE.md", "OPTIONS="))
+        string configuration = string.Join('\n', Fence("docs/artemis/service.md", "OPTIONS="))
             .Replace("/var/lib/ccr/tokyo", one.Data, StringComparison.Ordinal)
             .Replace("OPTIONS=", "OPTIONS=--alone-after 60s ", StringComparison.Ordinal) // for a loaded machine
             .Replace("10.0.0.1:", one.Address + ":", StringComparison.Ordinal);

@@ -9,8 +9,8 @@ public sealed class PageWalkTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Theory]
-    [InlineData("docs/nodes/NODES.md")]
-    [InlineData("docs/artemis/ARTEMIS.md")]
+    [InlineData("docs/nodes/getting-started.md")]
+    [InlineData("docs/artemis/getting-started.md")]
     public async Task A_page_goes_as_it_says(string page)
     {
         (string At, string Command, string[] Shown)[] steps = [.. PageSession.StepsOf(page)];

@@ -2,7 +2,7 @@ namespace Ccr.Kubernetes;
 
 internal static class KubernetesManual
 {
-    private static readonly string[] Pages = ["docs/operations/KUBERNETES.md", "deploy/kubernetes/README.md"];
+    private static readonly string[] Pages = ["docs/operations/kubernetes.md", "deploy/kubernetes/README.md"];
 
     /// <summary>The fenced piece of the pages on Kubernetes that has these words.</summary>
     public static string PieceWith(string words) =>

@@ -7,7 +7,7 @@ namespace Ccr.Packages.FirstHour;
 [Trait("Category", "Long")]
 public sealed class FirstNodesTests : IDisposable
 {
-    private const string Page = "docs/nodes/FIRST-NODES.md";
+    private const string Page = "docs/nodes/getting-started.md";
 
     private readonly Newcomer _user = new();
 

@@ -27,7 +27,7 @@ public sealed partial class OperatorPageTests
     public async Task The_commands_for_two_nodes_run_from_the_tar()
     {
         await using ThrowawayMachine machine = await BootAsync();
-        string[] backup = Manual.Commands("docs/artemis/ARTEMIS.md", "artemis backup").Split('\n');
+        string[] backup = Manual.Commands("docs/artemis/getting-started.md", "artemis backup").Split('\n');
         string printed = await machine.RunAsync($$"""
             mount -t tmpfs none '{{ThrowawayMachine.Dotnet}}'
             cp samples/count.py ~; tar -xf dist/*linux-x64.tar.gz -C ~; cd; PATH=$(echo ~/ccr-*-linux-x64):$PATH
@@ -40,7 +40,7 @@ public sealed partial class OperatorPageTests
             ccr-node --node osaka --data data/osaka --listen 10.0.0.2:7400 --peer tokyo=10.0.0.1:7400 &
             export CCR_DATA=data/tokyo
             soon ccrctl run 'tokyo.files:accounts/alice write 100' 'osaka.files:accounts/bob write 50'
-            {{string.Join('\n', Manual.Fences("docs/reference/CCRCTL.md"))}}
+            {{string.Join('\n', Manual.Fences("docs/reference/ccrctl.md"))}}
             {{Manual.Fences("docs/internals/WIRE.md", "console")[0].Split('\n')[0].TrimStart('$')}}
 
             unset CCR_DATA; mkdir work tokyo osaka
@@ -49,7 +49,7 @@ public sealed partial class OperatorPageTests
             soon eval 'HOME=~/osaka ccrctl artemis list | grep committed'
             kill -9 %1 %4; kill -INT %3; soon eval '! pgrep -x "ccrctl|python3"'
             reached=$(wc -l <work/numbers); rm -r tokyo work/*
-            HOME=~/osaka {{Manual.Commands("docs/artemis/ARTEMIS.md", "artemis restart count")}} &
+            HOME=~/osaka {{Manual.Commands("docs/artemis/getting-started.md", "artemis restart count")}} &
             soon grep -sx $((reached + 3)) work/numbers
             diff <(head -n $reached work/numbers) <(seq $reached)
             """);

@@ -4,7 +4,7 @@ namespace Ccr.Packages.Machines;
 [Trait("Category", "Long")]
 public sealed class SidecarGuideTests
 {
-    private const string Guide = "docs/sidecar/LANGUAGES.md";
+    private const string Guide = "docs/sidecar/getting-started.md";
     private const string Debian = "apt-get install", Archive = "tar -xf", Start = "systemctl enable";
 
     /// <summary>The guide's blocks of commands that need a whole machine, and run here.</summary>
