@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Ccr.Bench;
 
-/// <summary>A figure as docs/reference/performance.md shows it. The figures with the same label share one row.</summary>
+/// <summary>A figure as docs/reference/performance.md shows it. Figures with the same label share one row.</summary>
 /// <param name="Label">The first column of the row.</param>
 /// <param name="Text">The figure's column. A row has one for each number of clients.</param>
 internal sealed record PageCell(string Label, string Text)

@@ -2,7 +2,7 @@ using Microsoft.CodeAnalysis;
 
 namespace Ccr.Analyzers;
 
-/// <summary>The rules. Each has a page in docs/dotnet/analyzers.</summary>
+/// <summary>The rules. Each has a section in docs/dotnet/testing.md.</summary>
 internal static class Rules
 {
     public static DiagnosticDescriptor OutsideConnection { get; } = Rule(
@@ -31,6 +31,5 @@ internal static class Rules
     private static DiagnosticDescriptor Rule(
         string id, string title, string message, DiagnosticSeverity severity = DiagnosticSeverity.Warning) => new(
         id, title, message, "Reliability", severity, isEnabledByDefault: true,
-        $"The page {id}.md has the fix. It is in the package Ccr.Analyzers, and in "
-            + "docs/dotnet/analyzers of the manual.");
+        $"The section {id} of docs/dotnet/testing.md has the fix. That page is also in the package Ccr.Analyzers.");
 }

@@ -246,8 +246,8 @@ internal sealed partial class ManagerHost
         if (choice.Rule == StoreRule.NoneCan)
         {
             string text = $"The log of {options.Application} is in {store.Info.Place}, which other machines cannot "
-                + $"recover, because {choice.Reason}. Create the log tables (docs/operations/database-setup.md), or choose a "
-                + "directory with UseLog. The script comes from 'ccrctl sql ENGINE --user USER'.";
+                + $"recover, because {choice.Reason}. Create the log tables (docs/operations/database-setup.md), "
+                + "or choose a directory with UseLog. The script comes from 'ccrctl sql ENGINE --user USER'.";
             FallbackProblem = ProblemTable.StoreDegraded.Of(store.Info.Name, text, "");
             HostingLog.LogFellBack(_setup.Logger, text);
         }

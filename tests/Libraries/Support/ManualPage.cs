@@ -26,8 +26,7 @@ internal static class ManualPage
     public static IEnumerable<string> All =>
     [
         "README.md", "CONTRIBUTING.md", "deploy/README.md", "deploy/kubernetes/README.md", "tests/README.md",
-        .. Files("docs").Where(
-            page => Path.GetFileName(Path.GetDirectoryName(page)) is not ("adr" or "analyzers")),
+        .. Files("docs").Where(page => Path.GetFileName(Path.GetDirectoryName(page)) != "adr"),
         .. Files("samples"), .. Files("src"),
     ];
 

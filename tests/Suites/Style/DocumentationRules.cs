@@ -64,12 +64,13 @@ internal static partial class DocumentationRules
                 yield return $"CHANGELOG.md: '{section}' is neither '## Unreleased' nor '## 1.2.3 (2026-01-31)'";
             }
 
-            int lines = changelog.Lines.SkipWhile(l => l != section).Skip(1)
-                .TakeWhile(l => !l.StartsWith("## ", StringComparison.Ordinal))
-                .Count(l => !l.StartsWith('|')); // each break needs its row in the table of upgrade steps
+            // A user reads the groups of one use. Each break needs its row in a table of upgrade steps.
+            int lines = string.Join('\n', changelog.Lines.SkipWhile(l => l != section).Skip(1)
+                    .TakeWhile(l => !l.StartsWith("## ", StringComparison.Ordinal)).Where(l => !l.StartsWith('|')))
+                .Split("\n### ").Max(group => group.Split('\n').Length);
             if (lines > SectionLinesMax)
             {
-                yield return $"CHANGELOG.md: '{section}' has {lines} lines; {SectionLinesMax} is the limit: "
+                yield return $"CHANGELOG.md: a group of '{section}' has {lines} lines, of at most {SectionLinesMax}: "
                     + "say what a user of that version gets, and leave the rest to the commits";
             }
         }

@@ -1,5 +1,3 @@
-using System.Text.RegularExpressions;
-
 namespace Ccr.Style.Tests;
 
 /// <summary>docs/ stays a manual, and does not become a diary again.</summary>
@@ -18,19 +16,14 @@ public sealed class ManualTests
             .Select(folder => $"docs/internals/ARCHITECTURE.md: say what {folder} holds, and what it may use"));
     }
 
-    [Theory]
-    [InlineData("docs/reference", "^(docs/(\\w+/)?(?!README)[A-Z-]+|deploy/.*README)\\.md$")]
-    [InlineData("docs/internals/adr", "^docs/internals/adr/README\\.md$")]
-    public void Each_page_has_a_link_from_its_guide_or_index(string directory, string guides)
-    {
-        SourceFile[] linking = [.. Repository.Files.Where(f => Regex.IsMatch(f.Path, guides))];
-        Finding.None(
-            from page in Repository.Files.Where(f => f.IsIn(directory)).Except(linking)
-            where page.Path != $"{directory}/README.md"
-            where !linking.Any(guide => guide.Text.Contains(
-                $"]({Path.GetRelativePath(Path.GetDirectoryName(guide.Path)!, page.Path)}", StringComparison.Ordinal))
-            select $"{page.Path}: no guide links to it");
-    }
+    /// <summary>Each directory has an index, and may have a page to get started.</summary>
+    [Fact]
+    public void Each_page_for_users_has_a_name_of_its_own_in_lower_case() => Finding.None(
+        from page in Repository.Files
+        where page.IsIn("docs") && !page.IsIn("docs/internals")
+        group page.Path by Path.GetFileName(page.Path) into same
+        where same.Key is not ("README.md" or "getting-started.md") && (same.Count() > 1 || same.Key.Any(char.IsUpper))
+        select $"{string.Join(", ", same)}: give each subject one page, with a name in lower case");
 
     [Theory]
     [InlineData("docs/evidence.json", "{}")]

@@ -15,18 +15,18 @@ public sealed partial class NamedPageTests
         [.. Repository.Files.Where(f => Path.GetExtension(f.Path) == ".md")]));
 
     [Theory]
-    [InlineData("See docs/operations/database-setup.md#standbys, database-setup.md and docs/internals/adr/0005.", 0)]
-    [InlineData("runbook: operations/database-setup.md#standbys", 0)]
-    [InlineData("Documentation=file:/usr/share/doc/ccr/docs/operations/database-setup.md", 0)]
+    [InlineData("See docs/operations/DBA.md#standbys, DBA.md and docs/internals/adr/0005.", 0)]
+    [InlineData("runbook: operations/DBA.md#standbys", 0)]
+    [InlineData("Documentation=file:/usr/share/doc/ccr/docs/operations/DBA.md", 0)]
     [InlineData("Create the tables (docs/DBA.md).", 1)]
-    [InlineData("runbook: database-setup.md#standbys", 1)]
-    [InlineData("runbook: operations/database-setup.md#gone", 1)]
+    [InlineData("runbook: DBA.md#standbys", 1)]
+    [InlineData("runbook: operations/DBA.md#gone", 1)]
     [InlineData("// GONE.md and docs/adr/0005", 2)]
     public void A_missing_page_or_heading_is_found(string line, int findings) => Assert.Equal(
         findings,
         Missing(
             [new("src/a.cs", line)],
-            [new("docs/operations/database-setup.md", "## Standbys"), new("docs/internals/adr/0005-table.md", "")]).Count());
+            [new("docs/operations/DBA.md", "## Standbys"), new("docs/internals/adr/0005-table.md", "")]).Count());
 
     private static IEnumerable<string> Missing(IEnumerable<SourceFile> files, IReadOnlyList<SourceFile> pages) =>
         from file in files

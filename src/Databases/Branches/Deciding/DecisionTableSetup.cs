@@ -79,7 +79,8 @@ internal static class DecisionTableSetup
                 + $"docs/operations/database-setup.md), and then run: {grants}",
             { PublishesAll: true } when !isAskedFor =>
                 "It publishes all its tables, and a new one would stop the subscribers that lack it. Create the table "
-                + $"ccr.decisions there and here (docs/operations/database-setup.md). The script comes from '{script}'.",
+                + "ccr.decisions there and here (docs/operations/database-setup.md). "
+                + $"The script comes from '{script}'.",
             _ => null,
         };
     }

@@ -86,7 +86,8 @@ internal sealed class MessageTables(
         {
             throw Unusable(
                 "The database publishes all its tables, and a new one would stop the subscribers that lack it. Create "
-                + $"them there and here (docs/operations/database-setup.md). The script comes from '{SetupCommand(connection)}'.");
+                + "them there and here (docs/operations/database-setup.md). "
+                + $"The script comes from '{SetupCommand(connection)}'.");
         }
 
         if (await sql.WhyHidingAsync(connection, Names, cancel).ConfigureAwait(false) is { } why)

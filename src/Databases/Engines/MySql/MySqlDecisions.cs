@@ -71,13 +71,14 @@ internal sealed class MySqlDecisions(MySqlDialect dialect, string database) : ID
         catch (DbException e) when (DriverTraits.NumberOf(e) == NoRight)
         {
             return $"The user may not create or use the table {_table}. A DBA can create it "
-                + "(docs/operations/database-setup.md), and grant SELECT, INSERT, UPDATE and DELETE on it. The script comes from "
-                + $"'{SetupAdvice.SqlCommandOfConnection(connection, isMySql: true)}'.";
+                + "(docs/operations/database-setup.md), and grant SELECT, INSERT, UPDATE and DELETE on it. "
+                + $"The script comes from '{SetupAdvice.SqlCommandOfConnection(connection, isMySql: true)}'.";
         }
 
         return await CommentAsync(connection, default).ConfigureAwait(false) is [_, ..]
             ? null
-            : $"The table {_table} needs the engine InnoDB, and a comment of its own (docs/operations/database-setup.md).";
+            : $"The table {_table} needs the engine InnoDB, and a comment of its own "
+                + "(docs/operations/database-setup.md).";
     }
 
     /// <summary>A mark need not survive a crash, so a server that cannot decide gets the table too.</summary>

@@ -3,7 +3,7 @@ using Ccr.Resources.Files;
 
 namespace Ccr.TestApp.FileWays;
 
-/// <summary>The transaction of docs/FIRST-NODES.md, one that appends to a file on each node, and others.</summary>
+/// <summary>The transaction of docs/nodes/getting-started.md, one that appends on each node, and others.</summary>
 internal sealed class WithNodes(CcrClient client, CcrFiles files, string[] directories)
 {
     private static readonly string[] s_servers = ["tokyo.files", "osaka.files"];

@@ -7,6 +7,8 @@ namespace Ccr.Snippets;
 [Trait("Category", "Integration")]
 public sealed class AnalyzerTests
 {
+    private const string RulesPage = "docs/dotnet/testing.md";
+
     private const string Insert = """.ExecuteAsync("INSERT")""";
     private const string Flow = "TransactionScopeAsyncFlowOption", Save = "await db.SaveChangesAsync();";
 
@@ -82,14 +84,19 @@ public sealed class AnalyzerTests
     }
 
     [Fact]
-    public async Task Each_rule_has_a_page_with_the_mistake_and_the_fix()
+    public async Task Each_rule_has_a_section_with_the_mistake_and_the_fix()
     {
         foreach (string rule in UserCode.Analyzers.SelectMany(one => one.SupportedDiagnostics).Select(one => one.Id))
         {
-            Piece[] pieces = [.. ManualPage.PiecesOf($"docs/dotnet/analyzers/{rule}.md")];
+            Piece[] pieces = [.. ManualPage.PiecesOf(RulesPage).Where(piece => RuleOf(piece) == rule)];
             Assert.Equal(2, pieces.Length);
             Assert.Contains($" {rule} ", Assert.Single(await CSharpPieces.CheckAsync(pieces)));
             Assert.Single(await CSharpPieces.CheckAsync(pieces[..1]));
         }
     }
+
+    /// <summary>The rule in whose section a piece stands, or null.</summary>
+    internal static string? RuleOf(Piece piece) => piece.Page != RulesPage ? null
+        : ManualPage.Read(RulesPage).Split('\n').Take(piece.Line)
+            .LastOrDefault(line => line.StartsWith("### CCR", StringComparison.Ordinal))?["### ".Length..];
 }

@@ -7,7 +7,8 @@ public sealed class CSharpTests
     [Trait("Category", "Integration")]
     public async Task Every_piece_compiles_without_a_warning_of_the_analyzers()
     {
-        Piece[] pieces = [.. ManualPage.All.SelectMany(ManualPage.PiecesOf)];
+        Piece[] pieces =
+            [.. ManualPage.All.SelectMany(ManualPage.PiecesOf).Where(piece => AnalyzerTests.RuleOf(piece) is null)];
         Assert.Contains(pieces, p => p.Page == "README.md" && p.Language == "csharp");
         List<string>[] findings = await Task.WhenAll(pieces.GroupBy(p => p.Page).Select(CSharpPieces.CheckAsync));
         Assert.True(findings.All(some => some.Count == 0), string.Join('\n', findings.SelectMany(some => some)));

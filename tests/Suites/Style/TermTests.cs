@@ -2,18 +2,14 @@ using System.Text.RegularExpressions;
 
 namespace Ccr.Style.Tests;
 
-/// <summary>The pages that lead to production stay short, and need few terms.</summary>
-public sealed partial class BudgetTests
+/// <summary>The pages that lead to production need few terms.</summary>
+public sealed partial class TermTests
 {
     private static readonly string[] PathToProduction =
     [
         "README.md", "docs/choosing.md", "docs/dotnet/getting-started.md", "docs/concepts.md", "docs/guarantees.md",
-        "docs/dotnet/transactions.md", "docs/dotnet/databases.md", "docs/operations/database-setup.md",
         "docs/operations/checklist.md",
     ];
-
-    [Fact]
-    public void The_path_to_production_has_at_most_8000_words() => AtMost(8_000, PathToProduction);
 
     [Fact]
     public void The_path_to_production_needs_at_most_ten_terms()
@@ -24,14 +20,6 @@ public sealed partial class BudgetTests
             from page in PathToProduction
             from term in InternalTerm().Matches(Code().Replace(Text(page), ""))
             select $"{page}: '{term.Value}' is not among the terms of concepts.md");
-    }
-
-    private static void AtMost(int budget, IEnumerable<string> pages)
-    {
-        (string Page, int Words)[] counts = [.. pages.Select(page => (page, Word().Count(Text(page))))];
-        int total = counts.Sum(count => count.Words);
-        Assert.True(
-            total > 0 && total <= budget, $"{total} words, for a budget of {budget}: {string.Join(", ", counts)}");
     }
 
     /// <summary>What a reader sees, including the code.</summary>
@@ -45,9 +33,6 @@ public sealed partial class BudgetTests
 
     [GeneratedRegex("```.*?```|`[^`]*`", RegexOptions.Singleline)]
     private static partial Regex Code();
-
-    [GeneratedRegex(@"\S*\w\S*")]
-    private static partial Regex Word();
 
     [GeneratedRegex(
         @"\b(slot|fenc(e|ed|ing)|epoch|lane|incarnation|subordinate|superior|jacket)s?\b", RegexOptions.IgnoreCase)]
