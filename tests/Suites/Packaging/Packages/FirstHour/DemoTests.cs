@@ -26,7 +26,7 @@ public sealed class DemoTests
         await Checkout.Shell.RunAsync("./ccr docs");
 
         string index = await File.ReadAllTextAsync(Path.Combine(Checkout.Artifacts, "docs/site/index.json"));
-        Assert.Contains("docs/CONCEPTS.html", index, StringComparison.Ordinal);
+        Assert.Contains("docs/concepts.html", index, StringComparison.Ordinal);
         Assert.Contains("api/Ccr.CcrBuilder.html", index, StringComparison.Ordinal);
         Assert.DoesNotContain("BerReader.html", index, StringComparison.Ordinal);
     }

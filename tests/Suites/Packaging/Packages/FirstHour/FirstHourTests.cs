@@ -14,6 +14,13 @@ public sealed class FirstHourTests(ReadmeShop shop) : IClassFixture<ReadmeShop>
     [Fact]
     public void The_program_has_25_lines_at_most() => Assert.InRange(shop.Program.Split('\n').Length, 10, 25);
 
+    [Fact]
+    public void The_page_start_has_the_project_and_the_program_of_the_README()
+    {
+        Assert.Equal(Manual.Commands(Manual.Readme, "./ccr pack"), Manual.Fences(Manual.Start)[0]);
+        Assert.Equal(shop.Program, Manual.Fences(Manual.Start, "csharp")[0]);
+    }
+
     [Theory]
     [InlineData(1)] // between the two commits: both rows
     [InlineData(0)] // before the decision: none
@@ -40,10 +47,12 @@ public sealed class FirstHourTests(ReadmeShop shop) : IClassFixture<ReadmeShop>
         string create = Manual.Commands(Manual.Start, "dotnet new web");
         await shop.User.In().RunAsync(create);
         await File.WriteAllTextAsync(
-            Path.Combine(shop.User.Home, "web", "Program.cs"), Manual.Fences(Manual.Start, "csharp").Single());
+            Path.Combine(shop.User.Home, "web", "Program.cs"), Manual.Fences(Manual.Start, "csharp")[^1]);
         Assert.DoesNotMatch("warning (?!NU1603|NU1900)", await shop.User.In("web").RunAsync("dotnet build -o out"));
         string console = Regex.Match(ManualPage.Read(Manual.Start), "<(http:.*)> in a browser").Groups[1].Value;
-        string page = string.Join('\n', Manual.Fences(Manual.Start)[..^1])
+
+        // The fixture has run the first block, which is also the README's.
+        string page = string.Join('\n', Manual.Fences(Manual.Start)[1..^1])
             .Replace(create, "cd ~/web", StringComparison.Ordinal)
             .Replace("kill $second", $"curl -fs {console}\nkill $second", StringComparison.Ordinal)
             .Replace("dotnet build -o out", "", StringComparison.Ordinal);
