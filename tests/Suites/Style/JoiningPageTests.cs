@@ -1,6 +1,6 @@
 namespace Ccr.Style.Tests;
 
-/// <summary>The reference shows the table that JoiningTableTests compares with real transactions.</summary>
+/// <summary>The manual shows the table that JoiningTableTests compares with real transactions.</summary>
 public sealed class JoiningPageTests
 {
     private const int WayWidth = 37, FirstHandlerColumn = 4;
@@ -55,7 +55,8 @@ public sealed class JoiningPageTests
     {
         "joins" when IsSeparateCommit(name, column) => "separate",
         "joins" => "✓",
-        "no-row" => "∅",
+        "no-row" => "writes nothing",
+        "stays" => "fails, but the write remains",
         _ => cell,
     };
 
