@@ -25,7 +25,7 @@ internal static partial class ClusterLog
     public static partial void NodeTakenOver(ILogger logger, string holder, string node, uint epoch, string reason);
 
     /// <summary>This node no longer holds its log in etcd.</summary>
-    /// <remarks>Run <c>ccrctl cluster</c>. Do not start a second node of this name.</remarks>
+    /// <remarks>Run <c>ccrctl cluster</c>.</remarks>
     [LoggerMessage(804, LogLevel.Warning, "{Reason}")]
     public static partial void ClusterSlotLost(ILogger logger, string reason);
 

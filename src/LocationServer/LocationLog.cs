@@ -11,12 +11,12 @@ internal static partial class LocationLog
     public static partial void LocationStarted(this ILogger logger, string node, string? address);
 
     /// <summary>A connection failed or was rejected, or a certificate expires soon.</summary>
-    /// <remarks>Run <c>ccrctl check</c>. Do not trust an unknown certificate.</remarks>
+    /// <remarks>Run <c>ccrctl check</c>.</remarks>
     [LoggerMessage(1301, LogLevel.Warning, "{Line}")]
     public static partial void LocationListener(this ILogger logger, string? line);
 
     /// <summary>Another Location Server sent an invalid message.</summary>
-    /// <remarks>Run <c>ccrctl status</c>, for its version. Do not reset that node.</remarks>
+    /// <remarks>Run <c>ccrctl status</c>, for its version.</remarks>
     [LoggerMessage(1302, LogLevel.Warning, "The Location Server of {Node} at {Address} breaks the protocol: {Wrong}")]
     public static partial void LocationPeerBroken(this ILogger logger, NodeName node, string? address, string? wrong);
 
@@ -35,7 +35,7 @@ internal static partial class LocationLog
     public static partial void LocationRequestDenied(this ILogger logger, string? line);
 
     /// <summary>A Server's registration was rejected.</summary>
-    /// <remarks>Run <c>ccrctl locate NAME</c>. Do not run two Servers with one name.</remarks>
+    /// <remarks>Run <c>ccrctl locate NAME</c>.</remarks>
     [LoggerMessage(1306, LogLevel.Warning, "A registration was rejected: {Why}")]
     public static partial void RegistrationRejected(this ILogger logger, string? why);
 
@@ -47,7 +47,7 @@ internal static partial class LocationLog
         this ILogger logger, string? server, string? kind, long incarnation, long leaseMs);
 
     /// <summary>Lookups do not reach all peers.</summary>
-    /// <remarks>Run <c>ccrctl peer retire</c> for former nodes. Do not add more nodes.</remarks>
+    /// <remarks>Run <c>ccrctl peer retire</c> for former nodes.</remarks>
     [LoggerMessage(
         1308, LogLevel.Warning,
         "{Count} peers are announced; lookups query the first {Most} of them, by name.")]
@@ -68,7 +68,7 @@ internal static partial class LocationLog
     public static partial void LocationStopping(this ILogger logger);
 
     /// <summary>The manager sent an invalid message.</summary>
-    /// <remarks>Compare the versions of both. Do not mix releases on one node.</remarks>
+    /// <remarks>Compare the versions of both.</remarks>
     [LoggerMessage(1312, LogLevel.Warning, "The session with the CCR Manager of {Node} is ended: {Wrong}")]
     public static partial void LocationSessionBroken(this ILogger logger, NodeName node, string? wrong);
 
@@ -78,7 +78,7 @@ internal static partial class LocationLog
     public static partial void LocationSessionRejected(this ILogger logger, string? why);
 
     /// <summary>A client sent an invalid message.</summary>
-    /// <remarks>Find the program that it names. Do not point HTTP probes at this port.</remarks>
+    /// <remarks>Find the program that it names.</remarks>
     [LoggerMessage(1314, LogLevel.Warning, "{Who} breaks the protocol: {Wrong}")]
     public static partial void LocationClientBroken(this ILogger logger, string? who, string? wrong);
 
@@ -87,7 +87,7 @@ internal static partial class LocationLog
     public static partial void LocationClientClosed(this ILogger logger, string? who, string? reason);
 
     /// <summary>The list of the node's recent Servers cannot be read or written.</summary>
-    /// <remarks>Check the disk and the file's owner. Do not stop the node for this.</remarks>
+    /// <remarks>Check the disk and the file's owner.</remarks>
     [LoggerMessage(
         1316, LogLevel.Warning,
         "'{Path}' cannot be used, so a Server that starts late can be reported as unknown. {Why}")]

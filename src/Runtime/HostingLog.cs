@@ -6,7 +6,7 @@ namespace Ccr;
 internal static partial class HostingLog
 {
     /// <summary>The application has started before recovery finished.</summary>
-    /// <remarks>Run <c>ccrctl check</c>. Do not delete the log.</remarks>
+    /// <remarks>Run <c>ccrctl check</c>.</remarks>
     [LoggerMessage(
         1201, LogLevel.Warning, "Recovery is not finished, and continues while the program runs. {Left}",
         EventName = "RecoveryContinues")]
@@ -58,7 +58,7 @@ internal static partial class HostingLog
     public static partial void UnreadableStore(ILogger logger, string application, string why);
 
     /// <summary>A replica does not listen at the address that it announces, and takes no transactions.</summary>
-    /// <remarks>Check <c>Ccr:Listen</c> and <c>Ccr:Host</c>. Do not expect a restart to help.</remarks>
+    /// <remarks>Check <c>Ccr:Listen</c> and <c>Ccr:Host</c>.</remarks>
     [LoggerMessage(1214, LogLevel.Warning, "This replica gets no transactions, because others cannot reach it. {Why}")]
     public static partial void ReplicaUnreachable(ILogger logger, string why);
 
@@ -68,7 +68,7 @@ internal static partial class HostingLog
     public static partial void LogFellBack(ILogger logger, string text);
 
     /// <summary>This process's transactions fail. It names the most frequent reason.</summary>
-    /// <remarks>Correct what the reason names. Do not add retries before you know the cause.</remarks>
+    /// <remarks>Correct what the reason names.</remarks>
     [LoggerMessage(1471, LogLevel.Warning, "Transactions are failing. {Cause}")]
     public static partial void TransactionsFailing(ILogger logger, string cause);
 

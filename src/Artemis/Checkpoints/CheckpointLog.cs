@@ -24,7 +24,7 @@ internal static partial class CheckpointLog
     internal static partial void RetryingCheckpoint(this ILogger logger, string reason);
 
     /// <summary>The next checkpoint copies all pages.</summary>
-    /// <remarks>Run <c>ccrctl artemis status</c>, if it repeats. Do not restart the program.</remarks>
+    /// <remarks>Run <c>ccrctl artemis status</c>, if it repeats.</remarks>
     [LoggerMessage(103, LogLevel.Warning, "The next checkpoint will be a full one: {Reason}")]
     internal static partial void NextCheckpointIsFull(this ILogger logger, string reason);
 
@@ -34,29 +34,29 @@ internal static partial class CheckpointLog
     internal static partial void CompactionFailed(this ILogger logger, string reason);
 
     /// <summary>A process could not connect to its checkpoint server.</summary>
-    /// <remarks>Check the limit of open files. Do not assume that it is protected.</remarks>
+    /// <remarks>Check the limit of open files.</remarks>
     [LoggerMessage(105, LogLevel.Warning, "A program could not connect: {Reason}")]
     internal static partial void AcceptFailed(this ILogger logger, string reason);
 
     /// <summary>A process was rejected by the checkpoint server.</summary>
-    /// <remarks>Run <c>ccrctl artemis status</c>. Do not assume that it is protected.</remarks>
+    /// <remarks>Run <c>ccrctl artemis status</c>.</remarks>
     [LoggerMessage(106, LogLevel.Warning, "The connection from a program was rejected: {Reason}")]
     internal static partial void ProgramRejected(this ILogger logger, string reason);
 
     /// <summary>The group's manager has failed, so checkpoints have ended.</summary>
-    /// <remarks>Run <c>df -h</c>, then restart the group. Do not leave it running unprotected.</remarks>
+    /// <remarks>Run <c>df -h</c>, then restart the group.</remarks>
     [LoggerMessage(
         107, LogLevel.Warning,
         "The group's manager has failed. No more checkpoints are taken until the group is restarted.")]
     internal static partial void ManagerFailed(this ILogger logger);
 
     /// <summary>The group has trouble with its manager.</summary>
-    /// <remarks>Run <c>ccrctl check</c>. Do not remove the group.</remarks>
+    /// <remarks>Run <c>ccrctl check</c>.</remarks>
     [LoggerMessage(108, LogLevel.Warning, "{Message}")]
     internal static partial void SessionMessage(this ILogger logger, string message);
 
     /// <summary>A connection to the group failed or was rejected.</summary>
-    /// <remarks>Check the address that it names. Do not trust an unknown certificate.</remarks>
+    /// <remarks>Check the address that it names.</remarks>
     [LoggerMessage(109, LogLevel.Warning, "{Message}")]
     internal static partial void ListenerMessage(this ILogger logger, string message);
 }

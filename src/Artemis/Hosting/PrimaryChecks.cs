@@ -72,7 +72,7 @@ internal sealed partial class PrimaryChecks(
     }
 
     /// <summary>A program without a door has talked to the outside.</summary>
-    /// <remarks>Start it with the door that the message names. Do not count on <c>up</c> to resume it.</remarks>
+    /// <remarks>Start it with the door that the message names.</remarks>
     [LoggerMessage(1832, LogLevel.Error, WithoutDoor + "{Reason} Until then, 'up' resumes it only with --accept-loss.")]
     private static partial void DoorMissing(ILogger logger, string reason);
 

@@ -31,7 +31,7 @@ internal static partial class MultiNodeLog
     internal static partial void PartEnded(this ILogger logger, string node);
 
     /// <summary>A part cannot reach the group's home.</summary>
-    /// <remarks>Run <c>ccrctl artemis status</c> at the home. Do not remove the part.</remarks>
+    /// <remarks>Run <c>ccrctl artemis status</c> at the home.</remarks>
     [LoggerMessage(404, LogLevel.Warning, "The group's home is unreachable: {Reason}")]
     internal static partial void HomeUnreachable(this ILogger logger, string reason);
 

@@ -38,7 +38,7 @@ internal static partial class ReplicationLog
     internal static partial void VerdictNotSaved(this ILogger logger, string reason);
 
     /// <summary>The backup could not be brought up to date.</summary>
-    /// <remarks>Run <c>ccrctl artemis status</c>. Do not rely on a failover.</remarks>
+    /// <remarks>Run <c>ccrctl artemis status</c>.</remarks>
     [LoggerMessage(306, LogLevel.Warning, "{Reason}")]
     internal static partial void CatchUpFailed(this ILogger logger, string reason);
 
@@ -63,7 +63,7 @@ internal static partial class ReplicationLog
     internal static partial void CleanupFailed(this ILogger logger, string reason);
 
     /// <summary>The backup of one part cannot be stored.</summary>
-    /// <remarks>Run <c>df -h</c> on the backup. Do not rely on a failover.</remarks>
+    /// <remarks>Run <c>df -h</c> on the backup.</remarks>
     [LoggerMessage(311, LogLevel.Warning, "The backup of a part cannot be stored: {Reason}")]
     internal static partial void PartBackupFailed(this ILogger logger, string reason);
 

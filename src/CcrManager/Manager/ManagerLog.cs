@@ -59,7 +59,7 @@ internal static partial class ManagerLog
     public static partial void HeldNotSaved(ILogger logger, string action, string why);
 
     /// <summary>An operator has ended a quarantine.</summary>
-    /// <remarks>Restart the manager. Do not expect it to resume before that.</remarks>
+    /// <remarks>Restart the manager.</remarks>
     [LoggerMessage(
         9, LogLevel.Warning, "Transaction {Action} was released from quarantine by {Operator}.",
         EventName = "QuarantineEnded")]
@@ -79,7 +79,7 @@ internal static partial class ManagerLog
     public static partial void SessionEnded(ILogger logger, string session, string reason);
 
     /// <summary>A local program sent an invalid message, and was disconnected.</summary>
-    /// <remarks>Compare its version with <c>ccrctl status</c>. Do not restart the manager.</remarks>
+    /// <remarks>Compare its version with <c>ccrctl status</c>.</remarks>
     [LoggerMessage(12, LogLevel.Warning, "A session broke the protocol and is closed: {Session}. {Why}")]
     public static partial void SessionBroken(ILogger logger, string session, string why);
 
@@ -106,12 +106,12 @@ internal static partial class ManagerLog
     public static partial void LinkDown(ILogger logger, string link, string reason);
 
     /// <summary>A peer sent an invalid message. Its link was closed.</summary>
-    /// <remarks>Run <c>ccrctl status</c>, for its version. Do not resolve its transactions manually.</remarks>
+    /// <remarks>Run <c>ccrctl status</c>, for its version.</remarks>
     [LoggerMessage(24, LogLevel.Warning, "A peer broke the protocol, and its link is closed: {Link}. {Why}")]
     public static partial void LinkBroken(ILogger logger, string link, string why);
 
     /// <summary>A peer sent an invalid message for one branch.</summary>
-    /// <remarks>Run <c>ccrctl status</c>, for its version. Do not resolve it manually.</remarks>
+    /// <remarks>Run <c>ccrctl status</c>, for its version.</remarks>
     [LoggerMessage(25, LogLevel.Warning, "A peer broke the protocol, and an association is aborted: {Link}. {Why}")]
     public static partial void AssociationBroken(ILogger logger, string link, string why);
 
@@ -121,14 +121,14 @@ internal static partial class ManagerLog
     public static partial void AnnouncementRefused(ILogger logger, string peer, string why);
 
     /// <summary>Two nodes use this name.</summary>
-    /// <remarks>Stop the copy. Do not let both run.</remarks>
+    /// <remarks>Stop the copy.</remarks>
     [LoggerMessage(
         27, LogLevel.Error,
         "The name of {Self} is used twice: {Teller} knows {Other}. Stop the one that runs on a copy of the log.")]
     public static partial void NameTakenTwice(ILogger logger, string self, string teller, string other);
 
     /// <summary>The list of peers cannot be written.</summary>
-    /// <remarks>Run <c>df -h</c>. Do not delete the file <c>peers</c>.</remarks>
+    /// <remarks>Run <c>df -h</c>.</remarks>
     [LoggerMessage(29, LogLevel.Error, "The list of known nodes could not be saved: {Why}")]
     public static partial void PeersNotSaved(ILogger logger, string why);
 
@@ -138,12 +138,12 @@ internal static partial class ManagerLog
     public static partial void NodeReset(ILogger logger, string node, string @operator);
 
     /// <summary><c>ccrctl trace</c> gets no more events. Transactions are not affected.</summary>
-    /// <remarks>Run <c>df -h</c>. Do not rely on new charts.</remarks>
+    /// <remarks>Run <c>df -h</c>.</remarks>
     [LoggerMessage(31, LogLevel.Warning, "Events are no longer recorded for sequence charts: {Why}")]
     public static partial void TraceOff(ILogger logger, string why);
 
     /// <summary>A connection failed or was rejected, or a certificate expires soon.</summary>
-    /// <remarks>Run <c>ccrctl check</c>. Do not trust an unknown certificate.</remarks>
+    /// <remarks>Run <c>ccrctl check</c>.</remarks>
     [LoggerMessage(32, LogLevel.Warning, "{Line}", EventName = "ListenerWarning")]
     public static partial void Listener(ILogger logger, string line);
 
@@ -156,7 +156,7 @@ internal static partial class ManagerLog
     public static partial void NotAllHeard(ILogger logger, string nodes);
 
     /// <summary>This process recovers the log of a dead one.</summary>
-    /// <remarks>Run <c>ccrctl check</c>. Do not delete that slot.</remarks>
+    /// <remarks>Run <c>ccrctl check</c>.</remarks>
     [LoggerMessage(
         40, LogLevel.Warning, "Adopted: {Self}, whose process has ended. It runs here until its transactions are "
             + "finished; {Socket}.", EventName = "LogTakenOver")]
@@ -201,7 +201,7 @@ internal static partial class ManagerLog
     public static partial void LinkRejectedByPeer(ILogger logger, string line);
 
     /// <summary>An OSI association was refused.</summary>
-    /// <remarks>Compare the partner's settings on both sides. Do not accept an unknown partner.</remarks>
+    /// <remarks>Compare the partner's settings on both sides.</remarks>
     [LoggerMessage(37, LogLevel.Warning, "{Line}")]
     public static partial void OsiAssociationRefused(ILogger logger, string line);
 
@@ -211,12 +211,12 @@ internal static partial class ManagerLog
     public static partial void OsiAssociationAborted(ILogger logger, string line);
 
     /// <summary>A standard partner's branch was rolled back.</summary>
-    /// <remarks>Correct what the message names. Do not retry it unchanged.</remarks>
+    /// <remarks>Correct what the message names.</remarks>
     [LoggerMessage(39, LogLevel.Warning, "{Line}")]
     public static partial void PartnerBranchRolledBack(ILogger logger, string line);
 
     /// <summary>A standard partner began a branch that has no Server here.</summary>
-    /// <remarks>Set its <c>Begins</c>. Do not expect its commits to change this node.</remarks>
+    /// <remarks>Set its <c>Begins</c>.</remarks>
     [LoggerMessage(45, LogLevel.Warning, "{Line}")]
     public static partial void PartnerBranchEmpty(ILogger logger, string line);
 

@@ -63,7 +63,7 @@ internal sealed partial class LineLog(ILogger logger)
     private static partial void AfterCommitFailed(ILogger logger, Exception error, AtomicActionId action);
 
     /// <summary>Callbacks of <c>AfterCommit</c> do not run, although the transaction may have committed.</summary>
-    /// <remarks>Make up for their effect if the data is there. Do not assume a rollback.</remarks>
+    /// <remarks>Make up for their effect if the data is there.</remarks>
     [LoggerMessage(1631, LogLevel.Warning, "The callbacks of AfterCommit in {Action} do not run. {Why}")]
     private static partial void AfterCommitSkipped(ILogger logger, AtomicActionId action, string why);
 }

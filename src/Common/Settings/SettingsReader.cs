@@ -204,7 +204,7 @@ internal sealed partial class SettingsReader
     private static bool Is(string key, string name) => key.Equals(name, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>An application's setting is ignored, or is not read as it was typed.</summary>
-    /// <remarks>Correct the key that it names. Do not assume that it is in force.</remarks>
+    /// <remarks>Correct the key that it names.</remarks>
     [LoggerMessage(1011, LogLevel.Warning, "{Warning}")]
     internal static partial void SettingDoubtful(ILogger logger, string warning);
 

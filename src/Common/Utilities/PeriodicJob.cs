@@ -43,7 +43,7 @@ internal sealed partial class PeriodicJob(string name, TimeSpan interval, TimePr
     }
 
     /// <summary>Background work has failed with an unexpected error, and is repeated.</summary>
-    /// <remarks>Run <c>ccrctl check</c>. Do not restart for a single one.</remarks>
+    /// <remarks>Run <c>ccrctl check</c>.</remarks>
     [LoggerMessage(46, LogLevel.Warning, "A background job has failed, and is repeated: {Job}. {Reason}")]
     private static partial void JobFailed(ILogger logger, string job, string reason);
 }

@@ -36,7 +36,7 @@ internal static partial class DatabasesLog
     public static partial void TakenOut(ILogger logger, string sentence);
 
     /// <summary>Recovery has lost its session with the manager, and reconnects.</summary>
-    /// <remarks>Run <c>ccrctl check</c>. Do not remove the database.</remarks>
+    /// <remarks>Run <c>ccrctl check</c>.</remarks>
     [LoggerMessage(
         1104, LogLevel.Warning, "Database {Name}: no session with the manager: {Reason}",
         EventName = "DatabaseSessionLost")]
@@ -124,7 +124,7 @@ internal static partial class DatabasesLog
     public static partial void TenantForgotten(ILogger logger, string name);
 
     /// <summary>The callback for tenants has failed during recovery. It is called again.</summary>
-    /// <remarks>Check what the callback reads. Do not delete the slot.</remarks>
+    /// <remarks>Check what the callback reads.</remarks>
     [LoggerMessage(1511, LogLevel.Warning, "Recovery needs the database {Name}, and its callback failed. {Reason}")]
     public static partial void TenantNotFound(ILogger logger, string name, string reason);
 }

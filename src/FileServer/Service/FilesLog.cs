@@ -25,12 +25,12 @@ internal static partial class FilesLog
     public static partial void FilesWarning(this ILogger logger, string? line);
 
     /// <summary>A request has caused an internal error.</summary>
-    /// <remarks>Report the bug. Do not delete anything in <c>files-state</c>.</remarks>
+    /// <remarks>Report the bug.</remarks>
     [LoggerMessage(1403, LogLevel.Error, "{Line}")]
     public static partial void FileRequestFailed(this ILogger logger, string? line);
 
     /// <summary>A connection failed or was rejected, or a certificate expires soon.</summary>
-    /// <remarks>Run <c>ccrctl check</c>. Do not trust an unknown certificate.</remarks>
+    /// <remarks>Run <c>ccrctl check</c>.</remarks>
     [LoggerMessage(1404, LogLevel.Warning, "{Line}")]
     public static partial void FilesListener(this ILogger logger, string? line);
 

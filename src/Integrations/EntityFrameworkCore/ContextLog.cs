@@ -6,7 +6,7 @@ namespace Ccr.EntityFrameworkCore;
 internal static partial class ContextLog
 {
     /// <summary>A <c>ConnectionCreated</c> interceptor needs the driver's class.</summary>
-    /// <remarks>Use <c>DbConnection</c> there. Do not expect it to see transactions.</remarks>
+    /// <remarks>Use <c>DbConnection</c> there.</remarks>
     [LoggerMessage(
         1033, LogLevel.Warning,
         "A ConnectionCreated interceptor of {Context} casts the connection to the driver's class. It was given the "

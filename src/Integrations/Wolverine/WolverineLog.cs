@@ -6,7 +6,7 @@ namespace Ccr.Messaging;
 internal static partial class WolverineLog
 {
     /// <summary>A Wolverine handler uses a feature that Ccr's transaction does not cover.</summary>
-    /// <remarks>Read the message. Do not rely on that feature for atomicity.</remarks>
+    /// <remarks>Read the message.</remarks>
     [LoggerMessage(1621, LogLevel.Warning, "The handler {Handler} uses {Feature}. {Limit}")]
     public static partial void FeatureIsLimited(ILogger logger, string handler, string feature, string limit);
 

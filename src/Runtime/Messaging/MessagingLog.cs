@@ -15,7 +15,7 @@ internal static partial class MessagingLog
     public static partial void SenderWorks(ILogger logger);
 
     /// <summary>The message tables do not answer, or may not be used.</summary>
-    /// <remarks>Check the database and the grants. Do not drop the tables.</remarks>
+    /// <remarks>Check the database and the grants.</remarks>
     [LoggerMessage(1602, LogLevel.Warning, "The {Box} in the database {Database} does not work. {Reason}")]
     public static partial void TablesFailing(ILogger logger, string box, string database, string reason);
 
@@ -48,12 +48,12 @@ internal static partial class MessagingLog
     public static partial void OutboxMoved(ILogger logger, string database);
 
     /// <summary>One destination fails while others work. Its messages wait.</summary>
-    /// <remarks>Check that destination. Do not delete its rows.</remarks>
+    /// <remarks>Check that destination.</remarks>
     [LoggerMessage(1607, LogLevel.Warning, "The destination {Destination} fails, and its messages wait. {Reason}.")]
     public static partial void DestinationFailing(ILogger logger, string destination, string reason);
 
     /// <summary>A consumer cannot count crashes.</summary>
-    /// <remarks>Check the inbox's grants. Do not drop it.</remarks>
+    /// <remarks>Check the inbox's grants.</remarks>
     [LoggerMessage(
         1608, LogLevel.Warning,
         "The consumer {Consumer} cannot keep its notes in the inbox, so it parks no message that ends the process. It "

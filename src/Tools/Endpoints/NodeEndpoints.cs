@@ -101,7 +101,7 @@ internal sealed partial class NodeEndpoints(IPEndPoint address, IServiceProvider
     private static partial void HttpListening(ILogger logger, string url);
 
     /// <summary>A TLS handshake or an HTTP request failed.</summary>
-    /// <remarks>Run <c>curl -v</c> with the client's certificate. Do not restart the node.</remarks>
+    /// <remarks>Run <c>curl -v</c> with the client's certificate.</remarks>
     [LoggerMessage(911, LogLevel.Warning, "A request at the HTTP port failed. {Reason}")]
     private static partial void HttpRequestFailed(ILogger logger, string reason);
 

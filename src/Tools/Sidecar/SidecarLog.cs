@@ -11,7 +11,7 @@ internal static partial class SidecarLog
     public static partial void SidecarReady(ILogger logger, string socket, int port);
 
     /// <summary>The sidecar closed a connection after an unexpected error.</summary>
-    /// <remarks>Report the error. Do not restart the sidecar.</remarks>
+    /// <remarks>Report the error.</remarks>
     [LoggerMessage(2001, LogLevel.Error, "A connection at {Address} has failed.")]
     public static partial void SidecarConnectionFailed(ILogger logger, Exception error, string address);
 }

@@ -109,7 +109,7 @@ internal sealed partial class ProcessWatch(
     private static partial void ProcessCrashed(ILogger logger, string process);
 
     /// <summary>A process has crashed again after a restart, and its parent handles that.</summary>
-    /// <remarks>Find the cause. Do not assume that data is left which only that process had.</remarks>
+    /// <remarks>Find the cause.</remarks>
     [LoggerMessage(1831, LogLevel.Error, Prefix + "{Reason}")]
     private static partial void ProcessLeftToParent(ILogger logger, string reason);
 

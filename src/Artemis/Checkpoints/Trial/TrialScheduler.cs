@@ -89,14 +89,14 @@ internal sealed partial class TrialScheduler : IAsyncDisposable
     }
 
     /// <summary>A checkpoint could not be restored on this machine.</summary>
-    /// <remarks>Run <c>ccrctl artemis status</c>. Do not rely on a failover.</remarks>
+    /// <remarks>Run <c>ccrctl artemis status</c>.</remarks>
     [LoggerMessage(
         120, LogLevel.Error, "The trial restore of checkpoint {Number} failed: {Reason}",
         EventName = "TrialRestoreFailed")]
     private static partial void LogFailed(ILogger logger, long number, string reason);
 
     /// <summary>It is unknown whether a checkpoint can be restored.</summary>
-    /// <remarks>Run <c>ccrctl artemis status</c>. Do not rely on a failover.</remarks>
+    /// <remarks>Run <c>ccrctl artemis status</c>.</remarks>
     [LoggerMessage(121, LogLevel.Warning, "The trial restore did not run: {Reason}", EventName = "TrialRestoreNotRun")]
     private static partial void LogNotRun(ILogger logger, string reason);
 

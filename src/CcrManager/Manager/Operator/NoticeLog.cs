@@ -21,7 +21,7 @@ internal static partial class NoticeLog
     public static partial void Damage(ILogger logger, string action, string outcome, string damages, string id);
 
     /// <summary>An operator's command was recorded.</summary>
-    /// <remarks>Check that it was intended. Do not repeat it.</remarks>
+    /// <remarks>Check that it was intended.</remarks>
     [LoggerMessage(62, LogLevel.Warning, "{Operator} says: {Text}.", EventName = "OperatorNote")]
     public static partial void Noted(ILogger logger, string @operator, string text);
 
@@ -50,19 +50,19 @@ internal static partial class NoticeLog
     public static partial void LeftOver(ILogger logger, long count);
 
     /// <summary>A peer sent a message out of order.</summary>
-    /// <remarks>Run <c>ccrctl status</c>, for its version. Do not resolve the branch manually.</remarks>
+    /// <remarks>Run <c>ccrctl status</c>, for its version.</remarks>
     [LoggerMessage(
         66, LogLevel.Warning, "A peer broke the protocol, and its association is ended: {Why}",
         EventName = "AssociationAborted")]
     public static partial void Aborted(ILogger logger, string why);
 
     /// <summary>A limit of connections is reached.</summary>
-    /// <remarks>Find the program that it names. Do not open a connection for each transaction.</remarks>
+    /// <remarks>Find the program that it names.</remarks>
     [LoggerMessage(67, LogLevel.Warning, "Rejected a session: {Why}", EventName = "SessionRejected")]
     public static partial void TurnedAway(ILogger logger, string why);
 
     /// <summary>The recorded events cannot be read.</summary>
-    /// <remarks>Check the directory <c>trace</c>. Do not rely on that chart.</remarks>
+    /// <remarks>Check the directory <c>trace</c>.</remarks>
     [LoggerMessage(68, LogLevel.Warning, "The records for sequence charts cannot be read: {Why}")]
     public static partial void TraceNotRead(ILogger logger, string why);
 

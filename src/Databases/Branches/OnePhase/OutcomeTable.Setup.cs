@@ -146,7 +146,7 @@ internal sealed partial class OutcomeTable
     }
 
     /// <summary>A one-phase database lacks its tables, or may lose commits.</summary>
-    /// <remarks>Correct what the reason names. Do not drop its tables while branches are prepared.</remarks>
+    /// <remarks>Correct what the reason names.</remarks>
     [LoggerMessage(1700, LogLevel.Warning,
         "The one-phase database {Name} cannot store decisions, so no transaction may write to it and to another "
         + "database. {Reason}")]

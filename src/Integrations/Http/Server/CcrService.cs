@@ -191,9 +191,7 @@ public sealed partial class CcrService : IHostedService, IBranchResource, IAsync
     private static partial void ServiceSession(ILogger logger, string line);
 
     /// <summary>A service has rejected a request, or could not handle it.</summary>
-    /// <remarks>
-    /// Run <c>ccrctl check</c> at the caller and the service. Do not repeat the request outside its transaction.
-    /// </remarks>
+    /// <remarks>Run <c>ccrctl check</c> at the caller and the service.</remarks>
     [LoggerMessage(1021, LogLevel.Warning, "{Line}")]
     private static partial void ServiceWarning(ILogger logger, string line);
 }

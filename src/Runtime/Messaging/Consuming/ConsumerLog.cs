@@ -6,7 +6,7 @@ namespace Ccr.Runtime.Messaging.Consuming;
 internal static partial class ConsumerLog
 {
     /// <summary>A consumer waits for a database, the broker or its queue.</summary>
-    /// <remarks>Read the reason. Do not purge the queue.</remarks>
+    /// <remarks>Read the reason.</remarks>
     [LoggerMessage(1610, LogLevel.Warning, "The consumer of the queue {Queue} waits. {Reason}")]
     public static partial void ConsumerWaits(ILogger logger, string queue, string reason, Exception? exception);
 
@@ -15,7 +15,7 @@ internal static partial class ConsumerLog
     public static partial void ConsumerWorks(ILogger logger, string queue);
 
     /// <summary>A consumer's handler has thrown, and is tried again.</summary>
-    /// <remarks>Read the exception. Do not publish the message again.</remarks>
+    /// <remarks>Read the exception.</remarks>
     [LoggerMessage(
         1612, LogLevel.Warning, "The message {MessageId} of the queue {Queue} has failed once, and is tried again.")]
     public static partial void HandlerFailed(ILogger logger, string messageId, string queue, Exception exception);
@@ -27,7 +27,7 @@ internal static partial class ConsumerLog
         ILogger logger, string messageId, string queue, string reason, Exception? exception);
 
     /// <summary>A message was copied to the end of its queue.</summary>
-    /// <remarks>Find what returns it. Do not rely on its order.</remarks>
+    /// <remarks>Find what returns it.</remarks>
     [LoggerMessage(
         1614, LogLevel.Warning,
         "The message {MessageId} has gone back to the queue {Queue} {Returns} times. It was copied to the end of that "
@@ -42,7 +42,7 @@ internal static partial class ConsumerLog
     public static partial void MessageCrashed(ILogger logger, string messageId, string queue, int crashes);
 
     /// <summary>A handler has outlived its transaction.</summary>
-    /// <remarks>Pass its token to every call. Do not block.</remarks>
+    /// <remarks>Pass its token to every call.</remarks>
     [LoggerMessage(
         1616, LogLevel.Warning, "The handler of the message {MessageId} of the queue {Queue} is given up. {Reason}")]
     public static partial void HandlerHung(ILogger logger, string messageId, string queue, string reason);

@@ -12,7 +12,7 @@ internal static partial class JobLog
         ILogger logger, string destination, string messageId, Exception exception);
 
     /// <summary>A local handler waits for a database, a service or a provider.</summary>
-    /// <remarks>Check what the reason names. Do not delete its messages.</remarks>
+    /// <remarks>Check what the reason names.</remarks>
     [LoggerMessage(1641, LogLevel.Warning, "The handler of {Destination} waits. {Reason}")]
     public static partial void LocalHandlerWaits(ILogger logger, string destination, string reason);
 
