@@ -101,7 +101,7 @@ public sealed class LatePromotionTests(ScopeFixture fixture)
             TransactionPromotionException refused = Assert.Throws<TransactionPromotionException>(() =>
                 Transaction.Current!.EnlistDurable(Guid.NewGuid(), new Durable(), EnlistmentOptions.None));
 
-            // The runtime's own words; docs/dotnet/databases.md says whose number that is, and what to do.
+            // The runtime's own words; docs/dotnet/transaction-scope.md explains them.
             Assert.Contains($"{ScopeAction.PromoterType}", refused.Message, StringComparison.Ordinal);
         }
 
